@@ -1,63 +1,67 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Messages from other agents, until the program has them. */
+/* Receiver-side state: reassembly, ordering and duplicate detection of incoming messages. */
 #pragma once
 
 #include "protocol/state/events.h"
 
-/* A frame that is being handled, or a whole message. */
+/* An incoming frame that is being processed, or a reassembled message. */
 struct arrival {
     struct frame frame;
     struct sender* sender;
-    uint64_t hash; /* of its key */
+    uint64_t hash; /* hash_key() of the message's source and ids */
     uint64_t came_at;
-    unsigned index, count; /* of a fragment */
-    struct order* order;   /* NULL: it has no turn */
+    unsigned index, count; /* fragment index and fragment count */
+    struct order* order;   /* the message's sequence; NULL if it is unordered */
     uint32_t seq;
     bool is_part;
-    uint64_t request;     /* of a part */
-    uint32_t incarnation; /* of a part's sender */
-    const char* name;     /* of the capability, once it is admitted */
-    struct job* job;      /* of a request, once it is taken */
-    ph_message* message;  /* has the data; NULL: they lie in the datagram */
+    uint64_t request;     /* reply parts only: message id of the request */
+    uint32_t incarnation; /* reply parts only: the provider's incarnation */
+    const char* name;     /* capability name; set once the message is admitted */
+    struct job* job;      /* requests only; set once the request is accepted */
+    ph_message* message;  /* holds the data; NULL while they are still in the datagram */
 };
 
-/* One run of one sender's conversation. */
+/* Receiver-side state of one sequence: the ordered messages of one sender's conversation. */
 struct order {
     struct entry entry;
-    struct link by_age, holding;
-    struct key key; /* with the run as its number */
-    uint32_t next;
+    struct link by_age, holding; /* nodes in arrivals.orders_by_age and arrivals.holding */
+    struct key key;              /* key.number is the sequence id (`run` on the wire) */
+    uint32_t next;               /* sequence number of the next message to deliver */
     struct link out_of_order;
     uint64_t heard_at;
 
-    /* For a handover. */
-    struct link jobs; /* unanswered ones, in their order */
+    /* State for handing the conversation over to another provider. */
+    struct link jobs; /* requests without a reply yet, in sequence order */
     bool has_one_way;
-    uint32_t last_one_way; /* the turn of the last message that is no request */
-    bool is_handed_over;   /* it takes no further message */
+    uint32_t last_one_way; /* sequence number of the latest message that is not a request */
+    bool is_handed_over;   /* the conversation has moved; further messages are refused */
 };
 
 static inline bool is_out_of_order(const struct arrival* arrival) {
     return arrival->order != NULL && arrival->seq != arrival->order->next;
 }
 
-/* A long message of which some fragments have arrived. */
+/* Reassembly state of a fragmented message. */
 struct transfer {
     struct entry entry;
-    struct link by_age;   /* of its last fragment */
-    struct arrival first; /* later ones may go to the agent instead of the capability */
+    struct link by_age; /* node in arrivals.transfers_by_age, ordered by latest fragment */
+    /* First fragment to arrive; later ones may be addressed to the agent's id. */
+    struct arrival first;
     unsigned count, received, highest, held;
-    unsigned attempt; /* of the first fragment */
+    unsigned attempt; /* attempt number in the message's first fragment */
     unsigned unacked;
-    size_t fragment_bytes, room; /* 0: only the last fragment has come, which tells neither */
+    /* Bytes in each non-final fragment, and bytes of buffer for the message. 0 while only the last
+     * fragment has arrived, which reveals neither. */
+    size_t fragment_bytes, room;
     uint64_t begun_at, progress_at;
-    /* For a basic sender. */
+    /* Flow control and retransmission requests for a basic sender. */
     unsigned granted;
     unsigned gap; /* the first missing fragment that was not asked for yet */
     uint64_t asked_at, wait;
     uint8_t bits[];
 };
 
+/* One generation of the duplicate filter: a hash set of recently accepted messages. */
 struct seen {
     uint64_t* hash;
     size_t size, count;
@@ -68,29 +72,31 @@ struct seen {
 struct chosen {
     struct key key;
     uint8_t priority;
-    uint64_t until; /* later, a sender without its report asks all providers */
+    uint64_t until; /* end of the time for a second ACK; then the sender asks all providers */
 };
 
 enum { CHOSEN_MAX = 64 };
 
 struct arrivals {
-    struct seen seen[2]; /* now, and before */
+    struct seen seen[2]; /* duplicate filter: current and previous generation */
     struct table transfers, orders, out_of_order, jobs;
     struct link transfers_by_age, orders_by_age, holding, jobs_by_age;
     size_t open_bytes;
-    /* Room is kept for the first message that found none, or shorter ones would starve it. */
+    /* Reassembly space is reserved for the first message that did not fit, or shorter ones would
+     * starve it: its hash (0 if none), the end of the reservation, and its size. */
     uint64_t next_hash, next_until;
     size_t next_bytes;
     size_t jobs_tidy_at;
     uint64_t out_of_order_tidy_at;
-    uint64_t check_at;                                 /* nothing is due before, but for reports */
-    struct link ack_pending, urgent, ack_pending_late; /* paths */
-    uint64_t ack_at;      /* no report of `ack_pending` is due before */
-    uint64_t ack_late_at; /* then all of `ack_pending_late` leave */
+    uint64_t check_at; /* no timeout is due earlier; ACKs have their own times */
+    struct link ack_pending, urgent, ack_pending_late; /* paths to which ACKs are owed */
+    uint64_t ack_at;                                   /* no ACK in `ack_pending` is due earlier */
+    uint64_t ack_late_at; /* when all ACKs in `ack_pending_late` are sent */
     unsigned chosen_count;
-    struct chosen chosen[CHOSEN_MAX]; /* a ring of the last ones */
+    struct chosen chosen[CHOSEN_MAX]; /* ring of the latest, ACKed again after a registration */
 };
 
-enum { STALLED_MS = 2000 }; /* of silence, after which a message may lose its room */
+/* An incomplete message may be evicted after this long without a fragment. */
+enum { STALLED_MS = 2000 };
 
-enum { GIVE_UP_MS = 30000 }; /* after which incomplete and early messages are dropped */
+enum { GIVE_UP_MS = 30000 }; /* Incomplete and out-of-order messages are dropped after this long */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The state of an agent's protocol. routing/agent-protocol.md has the rules. */
+/* The protocol state of one agent. routing/agent-protocol.md has the rules. In all of protocol/,
+ * times are in microseconds unless a name says otherwise. */
 #pragma once
 
 #include "protocol/state/arrival.h"
@@ -8,36 +9,36 @@
 #include "protocol/state/message.h"
 #include "protocol/state/registration.h"
 
-enum { OUTPUT_SLICE = 65000 }; /* bytes; as many as a train has */
+enum { OUTPUT_SLICE = 65000 }; /* bytes; the size limit of a GSO batch */
 
-/* Datagrams that wait to be sent, one behind the other. */
+/* Outgoing datagrams, stored back to back until the host sends them. */
 struct output {
     uint8_t* bytes;
     size_t used, size, taken;
-    bool blocked;         /* the socket is full: repetitions would only queue up */
-    bool pads;            /* datagrams of equal length are cheaper, and their bytes cost little */
+    bool blocked;         /* the socket is full, so retransmissions would only queue up */
+    bool pads;            /* pad batches to equal length, so that they can form GSO batches */
     bool offers_sharing;  /* the host reads shared datagrams */
     bool accepts_padding; /* the link to the router has spare capacity */
-    /* Sends the datagrams before they exceed OUTPUT_SLICE, while they are in the processor's cache.
-     * The receiver then reads them while the next ones are written. May be NULL. */
+    /* Host callback that sends the datagrams before they exceed OUTPUT_SLICE, while they are in the
+     * CPU cache. The receiver then reads them while the next ones are written. May be NULL. */
     void (*drain)(void* context);
     void* context;
 };
 
 enum closing_wait { UNTIL_DEADLINE, WHILE_PROGRESS };
 
-/* See calls/closing.c. */
+/* Progress of the agent's shutdown. See calls/closing.c. */
 struct ending {
     enum { NOT_BEGUN, DELIVERING, DELIVERING_SLOWLY, GIVEN_UP } step;
 
     enum closing_wait wait;
     uint64_t begun_at, deadline;
-    uint64_t progress, progress_at; /* as last seen in the deliveries */
+    uint64_t progress, progress_at; /* last seen value of deliveries.progress, and its time */
     uint64_t lingers_until;         /* see linger_for_ordered() */
-    uint64_t pings_until;           /* see await_closing_pings(); 0: none was sent yet */
+    uint64_t pings_until; /* end of the wait for ACKs of closing pings; 0 if none was sent yet */
 };
 
-/* Beyond these limits, and ALL_UNACKED_BYTES_MAX, the program waits before it sends. */
+/* Backpressure: beyond these limits, or ALL_UNACKED_BYTES_MAX, the application waits to send. */
 struct room {
     size_t destination_bytes;
     size_t receipts;
@@ -56,11 +57,11 @@ struct ph_core {
     struct feeds feeds;
     struct subscriptions subscriptions;
     struct query* queries;
-    struct link searches; /* that wait for a query */
+    struct link searches; /* searches that wait for a provider query */
     bool searches_changed;
     struct table streams;
     struct link stream_list;
-    struct event_list events;         /* answers and states */
+    struct event_list events; /* events for the application, such as replies and state changes */
     struct event_detail last_failure; /* see ph_core_last_provider() */
     struct quotas quotas;
     struct callers callers;
@@ -76,27 +77,29 @@ struct ph_core {
     struct gatherings gatherings;
     struct room room;
     struct ending end;
-    const struct frame* router_error; /* while it is handled */
+    const struct frame* router_error; /* the error frame being processed, or NULL */
     ph_id conversation_secret;
     ph_datagram_receiver receiver;
-    /* Each function that a host calls sets this, unless it only passes its time on. */
+    /* Current time. Every entry point for the host sets it, unless it only passes its time on. */
     uint64_t now;
-    uint64_t served_at; /* of the last datagram or ph_core_due() */
-    uint64_t seed;      /* of hashes */
+    uint64_t served_at; /* time of the last incoming datagram or ph_core_due() */
+    uint64_t seed;      /* random seed for hash tables */
     uint32_t incarnation;
     uint64_t coming_ticket; /* the next result of next_ticket() */
-    uint64_t own; /* conversation of all messages to agents, so that packed ones need no ids */
+    uint64_t own; /* default conversation id for messages to agents, so batch records need no ids */
     uint64_t random_key[2], random_count;
     bool has_random_key;
     ph_error failure;
-    /* It has more events, with details, and its inbox counts the load. */
+    /* A language binding uses this core: it gets extra events with details, and the load is counted
+     * from the inbox. */
     bool for_binding;
-    bool closing; /* takes no messages but answers */
-    bool leaving; /* the same, while the program still sends */
-    bool ended;   /* sends no messages */
+    bool closing; /* shutting down: accepts only replies */
+    bool leaving; /* like `closing`, but the application may still send */
+    bool ended;   /* the agent sends no more messages */
 };
 
-/* Requests that the program has not freed; or messages that the handlers of a binding have. */
+/* Counts the requests that the application has not freed or, in a binding, the messages that its
+ * handlers have not finished. */
 static inline size_t unfinished_work(const ph_core* core) {
     return core->for_binding ? core->quotas.sums.held[INBOX_MESSAGES + FOR_HANDLERS]
                              : atomic_load(&core->offers.requests->holders) - 1;

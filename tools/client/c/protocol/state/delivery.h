@@ -1,173 +1,181 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Messages on their way, and the sequences that keep them in order. Both are freed only at the end
- * of ph_core_due(), so they stay valid while others end. */
+/* Sender-side state. A delivery tracks one outgoing message, batch or probe until it completes. A
+ * sequence orders the deliveries of one conversation. Both are freed only at the end of
+ * ph_core_due(), so completing one delivery never invalidates a pointer to another. */
 #pragma once
 
 #include "frames/records.h"
 #include "protocol/state/events.h"
 #include "protocol/state/path.h"
 
-/* A delivery is made for each message, so its states take one byte each. */
+/* Packs an enum into one byte, because a delivery is allocated for every message. */
 #define ONE_BYTE __attribute__((packed))
 
+/* What a delivery carries. Keep the order: code compares roles with >=. */
 enum ONE_BYTE role {
-    ROLE_MESSAGE,     /* an acknowledged one, or a pack of them */
-    ROLE_BEST_EFFORT, /* the same, but the program is not told if it fails */
+    ROLE_MESSAGE,     /* acknowledged one-way message, or a batch of them */
+    ROLE_BEST_EFFORT, /* like ROLE_MESSAGE, but the application is not told of a failure */
     ROLE_REQUEST,
     ROLE_REPLY,
     ROLE_REPLY_PART,
-    /* Probes. */
-    ROLE_DISCOVERY_PROBE, /* finds the receiver of a message, and learns whether that is extended */
-    ROLE_STATUS_PROBE,    /* asks a provider whether it has a message */
+    ROLE_DISCOVERY_PROBE, /* finds a message's receiver, and whether it is an extended client */
+    ROLE_STATUS_PROBE,    /* asks a provider whether it has received a message */
     ROLE_CONTROL_PROBE,   /* a ping or a cancellation */
 };
 
-/* It is changed only by delivery_set_state(). */
+/* Change the state only with delivery_set_state(). may_become() lists the valid transitions. */
 enum ONE_BYTE delivery_state {
-    WAITING, /* for its turn in the sequence, its lead, its ROLE_DISCOVERY_PROBE, or a free slot */
-    SENDING, /* has frames to send, or on their way */
-    BACKING_OFF,    /* was refused; its timer puts it back into the window */
-    RETRANSMITTING, /* its timer repeats the first frame, outside the window */
-    OUT_OF_ORDER,   /* is complete at the receiver, and waits there for its turn */
-    RETAINED,       /* an answer that was sent once; its caller asks again if it is lost */
-    ACCEPTED,       /* a request that its provider has taken */
+    WAITING,        /* for earlier messages, its batch group's lead, a discovery probe or a slot */
+    SENDING,        /* has frames queued or in flight */
+    BACKING_OFF,    /* refused; re-enters the send window when the retry timer fires */
+    RETRANSMITTING, /* the retry timer resends the first frame, bypassing the send window */
+    OUT_OF_ORDER,   /* fully received; the receiver buffers it until earlier messages arrive */
+    RETAINED,       /* reply sent once; resent if the caller asks again or its ACK is overdue */
+    ACCEPTED,       /* the provider has accepted the request; the reply is pending */
     ENDED,
 };
 
-/* Where the frames of a delivery go. */
+/* How the frames of a delivery are addressed. */
 struct route {
     enum ONE_BYTE { VIA_CAPABILITY, DIRECT /* to an agent's id */ } kind;
 
+    /* Whether an unknown receiver must first be identified by a discovery probe. */
     enum ONE_BYTE { AT_ONCE, WHEN_RECEIVER_IS_KNOWN } start;
 
-    enum ONE_BYTE { FAIL_IF_ABSENT, WAIT_IF_ABSENT /* its destination */ } absence;
+    /* What to do if the router says that the destination does not exist. */
+    enum ONE_BYTE { FAIL_IF_ABSENT, WAIT_IF_ABSENT } absence;
 
-    /* Of a ROLE_DISCOVERY_PROBE. In an outage it is optional: its message can also be sent without
-     * it. */
+    /* Discovery probes only. A probe that was added because of an outage is optional: if it does
+     * not get through, the message is sent anyway. */
     enum ONE_BYTE { PROBE_REQUIRED, PROBE_OPTIONAL } need;
 
-    bool overdue;       /* it is counted in the outage of its path */
-    bool has_slot_mark; /* its frames have the bit FREE_SLOT */
+    bool overdue;       /* no ACK within the RTO; counted in path->outage.overdue */
+    bool has_slot_mark; /* the frames carry the FREE_SLOT bit */
+    /* Nodes in path->deliveries, and in path->ready or path->retained. */
     struct link in_path, ready;
-    struct delivery* probe; /* the ROLE_DISCOVERY_PROBE that it waits for; of a
-                               ROLE_DISCOVERY_PROBE: the one that waits */
-    ph_id last_receiver;    /* for errors, once it has left that agent's path; nil: unknown */
+    struct delivery* probe; /* links a waiting message and its discovery probe, both ways */
+    ph_id last_receiver;    /* agent named in errors after leaving its path; nil if unknown */
 };
 
-/* A policy gives the frames to another capability, so any agent may report them. */
+/* A router policy can redirect a message to another capability. Any agent may then ACK it. */
 struct redirect {
     enum ONE_BYTE { NOT_REDIRECTED, TARGET_UNKNOWN, TARGET_KNOWN } state;
 
     bool has_previous;
-    ph_id target;   /* the agent that reports them */
-    ph_id previous; /* the receiver from before the redirect, which may keep fragments */
+    ph_id target;   /* agent that ACKs the redirected frames; valid in TARGET_KNOWN */
+    ph_id previous; /* receiver before the redirect, which may still hold fragments */
 };
 
 /* The place of a delivery in its sequence. */
 struct place {
-    enum ONE_BYTE { UNNUMBERED, NUMBERED /* it is open in the sequence */ } state;
+    enum ONE_BYTE { UNNUMBERED, NUMBERED /* in sequence->open */ } state;
 
     uint32_t seq;
+    /* Nodes in one of the sequence's lists (waiting, open or accepted), and in sequence->parked. */
     struct link link, parked;
-    struct sequence* left; /* the one whose `departed` it is */
+    struct sequence* left; /* sequence whose `departed` is this request, or NULL */
 };
 
-/* The part that a delivery has in a batch. */
+/* The role of a delivery in a batch group: a lead message selects the provider, and batches
+ * follow. */
 struct batching {
     enum ONE_BYTE {
         UNBATCHED,
-        BATCHED,      /* a batch to a capability, or a piece of one */
-        LEAD,         /* a piece that asks its provider whether that takes packs */
-        OVERDUE_LEAD, /* no batch begins until it ends */
+        BATCHED,      /* a batch to a capability, or a piece split from one */
+        LEAD,         /* sent alone to select a provider and learn whether it accepts batches */
+        OVERDUE_LEAD, /* a lead whose ACK is late; no new batch starts until it ends */
     } state;
 
-    struct delivery* partner; /* the followers of a lead, and the lead of followers */
-    struct link leading;      /* while it has followers */
+    struct delivery* partner; /* links a lead and the batch that follows it, both ways */
+    struct link leading;      /* node in deliveries.leads while this lead has followers */
 };
 
 /* What all searches for one message have found out. See deliveries/suspects.c. */
 struct search_history {
-    uint64_t first_at;  /* of the copy that it is about */
+    uint64_t first_at;  /* send time of the first copy that the searches look for */
     bool surveyed;      /* providers were asked ahead of a search */
-    struct link survey; /* those status probes */
+    struct link survey; /* status probes of that survey, linked by search.link */
     ph_id* cleared;     /* providers that do not have the message, sorted */
     size_t cleared_count;
 };
 
-/* What was done since the first copy to find the provider that has it. */
+/* State of the search for the provider that has a message whose ACK is missing. */
 struct searching {
     enum ONE_BYTE {
         NOT_SEARCHED,
-        SILENT, /* no provider has said anything of it for a while */
+        SILENT, /* no provider has responded about the message for a while */
         SEARCHED,
         SEARCHED_AFTER_SILENCE,
     } state;
 
-    enum ONE_BYTE { ASK_UNAVAILABLE, ASK_ALL } scope; /* of the providers */
+    enum ONE_BYTE { ASK_UNAVAILABLE, ASK_ALL } scope; /* which providers a search asks */
 
     bool unobserved;       /* this process stalled before it could list the providers */
-    uint32_t gone_counted; /* `gone` of the search that used up the last retry, or 0 */
-    uint64_t retried_at;   /* when it last left a provider that had acknowledged it, or 0 */
+    uint32_t gone_counted; /* search.gone of the search that used up the last retry, or 0 */
+    uint64_t retried_at;   /* when the message last left a provider that had ACKed it, or 0 */
     struct search_history* search_history;
-    struct search* running; /* of a ROLE_STATUS_PROBE: the search that asks */
-    struct link link;       /* of a ROLE_STATUS_PROBE, in that search or in a survey */
+    struct search* running; /* status probes only: the search that sent the probe */
+    struct link link;       /* status probes only: node in running->probes or in a survey */
 };
 
+/* Transmission state of one frame of a delivery. */
 struct fragment {
-    struct link link;  /* in the flight of `path`; without that, among the lost ones */
-    struct path* path; /* NULL: it is not on its way */
+    struct link link;  /* node in path->flight or, if `path` is NULL, in fragments.lost */
+    struct path* path; /* NULL unless the fragment is in flight */
     struct delivery* delivery;
-    uint64_t number, at; /* of its frame */
+    uint64_t number, at; /* frame number on the path, and send time */
     bool retransmitted;
-    uint8_t weight; /* see standard_frames() */
+    uint8_t weight; /* frames that it counts as in the window; see standard_frames() */
 };
 
-/* How a delivery is divided, and which of its fragments must be sent. */
+/* How a delivery is fragmented, and which fragments must be sent. */
 struct fragments {
-    enum ONE_BYTE { FIRST_NOT_DUE, FIRST_DUE /* it must be sent again */ } first;
+    enum ONE_BYTE { FIRST_NOT_DUE, FIRST_DUE /* retransmit the first fragment */ } first;
 
-    enum ONE_BYTE { SEND_ALL, SEND_FIRST_ONLY /* until a report comes */ } mode;
+    enum ONE_BYTE { SEND_ALL, SEND_FIRST_ONLY /* until an ACK arrives */ } mode;
 
-    bool resent;           /* a later one was sent again, so errors may be about that */
-    bool disabled_jumbo;   /* their missing ACK has disabled jumbo datagrams on the path */
-    size_t payload_bytes;  /* with the headers, if they are sent */
-    unsigned count, bytes; /* all but the last have that length */
+    bool resent; /* a fragment after the first was resent, so errors may refer to that one */
+    bool disabled_jumbo;   /* a missing ACK for this message disabled jumbo datagrams on the path */
+    size_t payload_bytes;  /* includes the headers, if they are sent */
+    unsigned count, bytes; /* number of fragments, and the length of all but the last */
     uint64_t fragmented_at;
-    unsigned sent;  /* at least once */
-    unsigned limit; /* that may be sent */
+    unsigned sent;  /* fragments sent at least once */
+    unsigned limit; /* fragments with a lower index may be sent */
     unsigned in_flight;
-    unsigned settled; /* bytes of `arrived` that are full */
+    unsigned settled; /* leading bytes of `arrived` that have all bits set */
     struct fragment* each;
-    struct fragment only; /* if there is one */
-    uint8_t* arrived;     /* a bit for each, behind `each`; NULL for `only` */
-    struct link lost;     /* to be sent again, but for the first */
+    struct fragment only; /* storage for a message with a single fragment */
+    uint8_t* arrived;     /* bitmap of ACKed fragments, stored behind `each`; NULL with `only` */
+    struct link lost;     /* fragments to retransmit; the first one uses FIRST_DUE instead */
 };
 
-/* The copies of the first frame. They tell whether the message can have arrived. */
+/* Tracks the copies of a message's first frame, which tell whether the message can have arrived. */
 struct copies {
     enum ONE_BYTE { PARTLY_SENT, WHOLLY_SENT } extent;
 
-    bool named;           /* one had the capability's name */
+    bool named;           /* some copy carried the capability's name */
     bool limited;         /* a rate limit has refused a frame */
-    bool maybe_elsewhere; /* a receiver that it has left may have got it */
-    unsigned attempt;     /* of the last one */
-    unsigned open; /* a bit for each attempt that nobody has refused; bit 0: for older ones */
-    uint64_t first_at, first_number; /* of the first one */
+    bool maybe_elsewhere; /* a previous receiver may have got the message */
+    unsigned attempt;     /* attempt number of the latest copy */
+    /* One bit per attempt that nobody has refused; bit 0 stands for older attempts. */
+    unsigned open;
+    /* Send time and frame number of the first copy; set anew once all copies were refused. */
+    uint64_t first_at, first_number;
 };
 
-/* While a delivery backs off or is repeated. */
+/* Retry timer of a delivery in the state BACKING_OFF or RETRANSMITTING. */
 struct retry {
     uint64_t wait, at;
-    uint8_t refusal;  /* the last ph_error since a report of progress */
-    unsigned bounces; /* times that it went back to its capability undelivered */
+    uint8_t refusal;  /* latest ph_error since an ACK showed progress */
+    unsigned bounces; /* times that the message went back to its capability undelivered */
 };
 
 struct delivery {
     struct entry by_ids;
-    struct entry by_ticket; /* of a request */
-    struct link unindexed;  /* a request that is in neither table yet */
-    struct link in_core;    /* open; or ended, until it is freed */
-    struct link picked;     /* in the list of a function that changes the others */
+    struct entry by_ticket; /* requests only: entry in deliveries.by_ticket */
+    struct link unindexed;  /* node in deliveries.unindexed until a request enters both tables */
+    struct link in_core; /* node in deliveries.open, then in deliveries.ended until it is freed */
+    struct link picked;  /* node in a temporary list, to iterate while the other lists change */
     struct timer timer;
 
     /* What is sent. */
@@ -177,25 +185,25 @@ struct delivery {
     bool is_standalone; /* a request without a named conversation */
     bool has_left_silent_provider;
     uint16_t flags;
-    unsigned records; /* messages in it, if it is packed */
+    unsigned records; /* number of messages, if this is a batch */
     ph_address to;
     struct trace trace;
     uint64_t conversation, number;
     ph_repeat retry_policy;
     unsigned retries_left;  /* further providers that may get a request */
-    uint32_t returned_by;   /* the incarnation that has given it back; 0: none */
-    ph_error timeout_error; /* if it has certainly not arrived by its deadline */
+    uint32_t returned_by;   /* incarnation of the provider that returned it unstarted; 0 if none */
+    ph_error timeout_error; /* error at the deadline if the message certainly has not arrived */
     uint64_t deadline;
-    uint64_t idle_timeout; /* each report moves the deadline so far ahead */
+    uint64_t idle_timeout; /* each ACK moves the deadline this far ahead; 0 for a fixed deadline */
 
-    /* What it belongs to. */
-    struct path* origin; /* of `to` */
-    struct path* path;   /* that its frames take now */
+    /* Objects that the delivery belongs to. */
+    struct path* origin; /* path of the original destination, `to` */
+    struct path* path;   /* path that the frames take now; NULL in WAITING and ENDED */
     struct sequence* sequence;
-    struct job* job; /* of an answer or a part */
+    struct job* job; /* replies and parts only: the request being replied to */
     struct stream* stream;
 
-    /* How far it is. */
+    /* Progress of the delivery. */
     enum delivery_state state;
     struct route route;
     struct redirect redirect;
@@ -207,11 +215,11 @@ struct delivery {
     struct retry retry;
     struct mobility mobility;
     enum timeout_cause cause;
-    ph_error code;  /* of the router, with which it has failed */
-    ph_error error; /* in the list of failed ones */
+    ph_error code;  /* router error with which the delivery failed */
+    ph_error error; /* outcome, while the delivery is in deliveries.failed */
 
     size_t bytes, header_bytes;
-    uint8_t data[]; /* then the headers */
+    uint8_t data[]; /* `bytes` of data, then `header_bytes` of headers */
 };
 
 static inline bool may_become(const struct delivery* delivery, enum delivery_state state) {
@@ -240,7 +248,7 @@ static inline bool is_probe(const struct delivery* delivery) {
     return delivery->role >= ROLE_DISCOVERY_PROBE;
 }
 
-/* Whether it may go to a further provider, after one may have begun it. */
+/* Whether the message may go to a further provider after one may have started it. */
 static inline bool has_retries(const struct delivery* delivery) {
     return delivery->role != ROLE_REQUEST || delivery->retries_left != 0;
 }
@@ -250,18 +258,19 @@ static inline void count_retry(struct delivery* delivery) {
     delivery->search.gone_counted = 0;
 }
 
-/* The memory of an answer or a part, with its fragments and its job. */
+/* Bytes of memory charged for a reply or part, including its fragments and its job. */
 static inline size_t reply_weight(size_t payload_bytes) {
     return payload_bytes + payload_bytes / 16 + sizeof(struct delivery) + sizeof(struct job);
 }
 
-/* Whether its timer repeats the request until something of its provider comes. */
+/* Whether the caller retransmits this request until an ACK or the reply arrives. The provider may
+ * then send a retained reply. */
 static inline bool asks_again(const struct delivery* request) {
     return request->role == ROLE_REQUEST && request->retry_policy != PH_NEVER &&
            request->fragments.count == 1;
 }
 
-/* Whether a router chooses its receiver. */
+/* Whether a router chooses the receiver, because the message is for a capability. */
 static inline bool is_for_any(const struct delivery* delivery) {
     return delivery->to.addressing != TO_AGENT;
 }
@@ -294,19 +303,19 @@ static inline bool is_wholly_sent(const struct delivery* delivery) {
     return delivery->copies.extent == WHOLLY_SENT;
 }
 
-/* Whether one known agent reports its frames, so that a missing report means a loss. */
+/* Whether one known agent ACKs the frames, so that a missing ACK means a loss. */
 static inline bool is_bound(const struct delivery* delivery) {
     return is_redirected(delivery) ? delivery->redirect.state == TARGET_KNOWN : is_direct(delivery);
 }
 
-/* Whether another provider has taken the request. This agent may have seen its ids in a copy that
- * it did not keep. */
+/* Whether a provider other than `agent` has accepted the request. `agent` may still know the ids,
+ * from a copy that it did not keep. */
 static inline bool is_taken_by_another(const struct delivery* request, const ph_id* agent) {
     return request->state == ACCEPTED && request->retry_policy != PH_IF_SILENT &&
            !same_id(&request->path->id, agent);
 }
 
-/* Whether a copy may have reached the program where it is sent to now. */
+/* Whether a copy may have reached the application at the current destination. */
 static inline bool may_have_arrived(const struct delivery* delivery) {
     return is_wholly_sent(delivery) && delivery->copies.open != 0;
 }
@@ -319,7 +328,7 @@ static inline bool has_parts(const struct delivery* request) {
     return request->stream != NULL && request->stream->begun;
 }
 
-/* Whether it may go to another provider if this one is gone. */
+/* Whether the message may go to another provider if the current one is gone. */
 static inline bool is_retryable(const struct delivery* delivery) {
     return !may_have_arrived(delivery) ||
            (delivery->retry_policy != PH_NEVER && has_retries(delivery) && !has_parts(delivery));
@@ -329,12 +338,14 @@ static inline unsigned strategy_of(const struct delivery* request) {
     return (unsigned)(request->to.addressing >> 4) % STRATEGIES;
 }
 
-/* NULL: no provider has accepted a request with this capability and strategy. */
+/* The request's pool. NULL if no provider has accepted a request with this capability and
+ * strategy. */
 static inline struct pool* pool_of(const struct delivery* request) {
     return request->origin->pools[strategy_of(request)];
 }
 
-/* Whether its provider has accepted it no earlier than its oldest queued request. */
+/* Whether the request is presumably queued: its provider accepted it no earlier than the request
+ * that it names as the head of its queue. */
 static inline bool is_behind_head(const struct delivery* request) {
     const struct remote_queue* const queue = &request->path->queue;
     return queue->state == QUEUE_OCCUPIED && request->mobility.accepted_at >= queue->head_at;
@@ -346,7 +357,8 @@ static inline bool is_being_recalled(const struct delivery* request) {
            request->path->incarnation == recall->incarnation;
 }
 
-/* Of the first missing one. A report about them is no longer than a fragment. */
+/* How many fragments may be sent beyond the first missing one. The limit keeps the ACK, with one
+ * bit per fragment, no longer than a fragment. */
 static inline unsigned fragments_ahead(const struct delivery* delivery) {
     return (unsigned)min_u64(FRAGMENTS_AHEAD, 8 * (uint64_t)(delivery->fragments.bytes - 32));
 }
@@ -358,12 +370,12 @@ static inline struct records records_of(const struct delivery* delivery) {
         (delivery->flags & PACKED) != 0};
 }
 
-/* Whether it has several messages to a capability. */
+/* Whether the delivery is a batch of messages to a capability. */
 static inline bool is_capability_batch(const struct delivery* delivery) {
     return (delivery->flags & PACKED) != 0 && (delivery->to.addressing & 15) == TO_ANY;
 }
 
-/* The agent that has some of a message. NULL: that is not known. */
+/* The agent that receives the message's frames, or NULL if unknown. */
 static inline const ph_id* receiver_of(const struct delivery* delivery) {
     if (delivery->redirect.state == TARGET_KNOWN) {
         return &delivery->redirect.target;
@@ -371,7 +383,7 @@ static inline const ph_id* receiver_of(const struct delivery* delivery) {
     return is_direct(delivery) && delivery->path != NULL ? &delivery->path->id : NULL;
 }
 
-/* The agent that an error names. Nil: routers choose it, and none has responded. */
+/* The agent that an error names. Nil if routers choose the receiver and none has responded. */
 static inline ph_id last_receiver_of(const struct delivery* delivery) {
     const ph_id* const receiver = receiver_of(delivery);
     if (receiver != NULL) {
@@ -380,26 +392,27 @@ static inline ph_id last_receiver_of(const struct delivery* delivery) {
     return is_for_any(delivery) ? delivery->route.last_receiver : delivery->to.id;
 }
 
-/* The acknowledged messages of one conversation with one destination. */
+/* Sender-side order of the acknowledged messages of one conversation with one destination. */
 struct sequence {
     struct entry entry;
     struct link by_age;
     ph_id to;
     uint64_t conversation;
-    size_t users; /* deliveries */
-    bool direct;  /* a provider has reported; or else it goes to an agent */
+    size_t users; /* deliveries that refer to this sequence */
+    bool direct;  /* `receiver` is known: a provider has sent an ACK, or `to` is an agent */
     ph_id receiver;
-    bool basic; /* the provider's client keeps no order, and takes nothing by its id */
+    bool basic; /* the provider is a basic client: no ordering, and no messages to its id */
     uint32_t run, next_seq;
     struct link waiting, open, accepted;
-    /* A request that has left a silent provider. The later turns wait until another has it. */
+    /* A request that has left a silent provider, or NULL. Later turns wait until another provider
+     * has it. */
     struct delivery* departed;
-    /* Open ones that were refused for lack of room. Each that arrives lets two of them go. */
+    /* Open deliveries refused for lack of buffer space. Each message that arrives releases two. */
     struct link parked;
     uint64_t heard_at;
 };
 
-/* NULL: none is open. */
+/* The oldest open delivery of the sequence, or NULL. */
 static inline struct delivery* first_open(const struct sequence* sequence) {
     return list_is_empty(&sequence->open)
                ? NULL
@@ -412,29 +425,30 @@ static inline void pick_open(struct link* picked, const struct sequence* sequenc
     }
 }
 
-/* NULL: the list is empty. */
+/* Removes and returns the first delivery of a temporary list. NULL if it is empty. */
 static inline struct delivery* take_picked(struct link* picked) {
     struct link* const at = list_take(picked);
     return at != NULL ? CONTAINER_OF(at, struct delivery, picked) : NULL;
 }
 
-/* Finds out whether another provider has a message. */
+/* A search asks providers whether they have a message whose ACK is missing, before it goes to
+ * another. */
 struct search {
-    struct link link; /* waits for a query to begin, or to end */
+    struct link link; /* node in core->searches, query->searches or paced_probes.searches */
     struct delivery* delivery;
     bool has_candidate;
     uint32_t gone; /* a digest of the dead providers that may have begun the message; 0: none */
     ph_id candidate;
     uint64_t started_at;
-    uint8_t flags; /* of the query; 0: any other provider may begin the message */
+    uint8_t flags; /* flags of the provider query; 0: any other provider may start the message */
 
-    enum { NO_RECHECK, RECHECK_DUE, RECHECK_STARTED } recheck; /* of the provider list */
+    enum { NO_RECHECK, RECHECK_DUE, RECHECK_STARTED } recheck; /* second provider query */
 
-    /* Whether it asks the router for the few providers that may have been chosen. */
+    /* Whether the query asks only for the few providers that routers may have chosen. */
     enum { NARROW_IF_LONG, NARROW, WIDE } narrowing;
 
     struct link probes;
-    ph_id* unasked; /* providers whose probes wait; the search is then in `paced_probes` */
+    ph_id* unasked; /* providers still to be probed; the search is then in `paced_probes` */
     size_t unasked_count;
 };
 
@@ -442,57 +456,60 @@ struct search {
 struct paced_probes {
     struct link searches;
     unsigned open;       /* probes without a response */
-    uint64_t expires_at; /* of those, since silent providers must not block the window */
+    uint64_t expires_at; /* when `open` is written off, so that silent providers cannot block it */
 };
 
+/* All sender-side state of an agent, except pub/sub. */
 struct deliveries {
     struct table by_ids, by_ticket, paths, sequences;
     struct link open, ended, paths_by_age, sequences_by_age;
     struct link unindexed;
     struct link scheduled;     /* paths that deliveries_due() will serve */
-    struct link batch_pending; /* paths with packs */
-    struct link batch_groups;  /* that still take messages */
-    struct link leads;         /* with followers */
+    struct link batch_pending; /* paths with an unsent batch */
+    struct link batch_groups;  /* batch groups that still take messages */
+    struct link leads;         /* leads that have followers, linked by batching.leading */
     uint64_t leads_look_at;
     struct timers timers;
-    uint64_t due_at;                    /* the first of them, after the last deliveries_due() */
-    uint64_t stalled_until;             /* see has_stalled() */
-    uint64_t paused_until;              /* see throttle.c; 0: it has never paused */
-    uint64_t retransmits_replies_until; /* see retained_replies.c */
-    unsigned datagram_max;              /* by the option `mtu` */
-    unsigned datagram_bytes;            /* the longest that this host can send to the router now */
-    uint64_t busy_timeout; /* the least for a few frames, while the host is busy; else 0 */
-    unsigned burst_frames; /* long ones that a socket's buffer holds; 0: not known */
-    uint64_t timeouts;     /* of all paths */
-    unsigned new_losses;   /* of frames in either direction; the host resets it */
-    uint64_t sized_at;     /* when a retransmission last started a round of probes */
-    unsigned round;        /* the number of the last round of probes */
+    uint64_t due_at;        /* earliest timer, as of the last deliveries_due() */
+    uint64_t stalled_until; /* see has_stalled() */
+    uint64_t paused_until;  /* end of the rate-limit pause (throttle.c); 0 if there never was one */
+    /* No new reply is retained earlier; see retained_replies.c. */
+    uint64_t retransmits_replies_until;
+    unsigned datagram_max;   /* datagram size limit in bytes, from the option `mtu` */
+    unsigned datagram_bytes; /* longest datagram that this host can send to the router now */
+    /* Minimum RTO with few frames in flight while the host is busy; else 0. */
+    uint64_t busy_timeout;
+    unsigned burst_frames; /* long frames that a socket buffer holds; 0 if unknown */
+    uint64_t timeouts;     /* count of RTO expiries on all paths */
+    unsigned new_losses;   /* frames lost in either direction since the host last reset this */
+    uint64_t sized_at;     /* when a retransmission last started a round of path MTU probes */
+    unsigned round;        /* number of the latest round of path MTU probes */
     struct recent recent[RECENT];
     size_t recent_count;
-    size_t bytes;         /* of messages that have not arrived, without probes */
-    size_t batched_bytes; /* of acknowledged messages that wait for others */
-    size_t own_bytes;     /* the part of `bytes` that is no answers */
-    bool has_room;        /* somewhere, for the first time since it was full */
-    uint64_t progress;    /* grows when messages or fragments are reported */
-    size_t lost;          /* messages since ph_core_failure() */
-    ph_error lost_error;  /* of the first one */
-    bool keeps_failed;    /* for ph_finish() */
+    size_t bytes;         /* total size of the messages that have not arrived, excluding probes */
+    size_t batched_bytes; /* size of the acknowledged messages that wait in unsent batches */
+    size_t own_bytes;     /* `bytes` without replies */
+    bool has_room; /* a full send limit has room again; the host wakes senders and clears this */
+    uint64_t progress;   /* counter that grows when messages or fragments are ACKed */
+    size_t lost;         /* messages lost since the last ph_core_failure() */
+    ph_error lost_error; /* error of the first lost message */
+    bool keeps_failed;   /* collect failed deliveries in `failed`, for ph_finish() */
     struct link failed;
 
-    /* Limits of jumbo datagrams; 0: unknown. */
+    /* Jumbo datagram size limits of this host and of its router; 0 if unknown. */
     uint16_t host_jumbo_bytes, router_jumbo_bytes;
     bool has_explicit_mtu;
 };
 
 enum {
-    UNACKED_BYTES_MAX = 4 << 20,      /* bytes to one destination; ph_send() then waits for half */
-    ALL_UNACKED_BYTES_MAX = 64 << 20, /* to all */
-    IDLE_TIMEOUT_MS = 30000,          /* without a report, for messages that have no deadline */
-    IF_SILENT_MS = 2000, /* then a request with PH_IF_SILENT goes to another provider */
-    ONCE_MS = 3000,      /* for a batch of messages without acknowledgement */
+    UNACKED_BYTES_MAX = 4 << 20,      /* per destination; ph_send() then waits until half is left */
+    ALL_UNACKED_BYTES_MAX = 64 << 20, /* for all destinations together */
+    IDLE_TIMEOUT_MS = 30000, /* a message without a deadline fails after this long without an ACK */
+    IF_SILENT_MS = 2000, /* silence after which a PH_IF_SILENT request goes to another provider */
+    ONCE_MS = 3000,      /* timeout of a batch group of unacknowledged messages */
 };
 
-/* `timeout` as in struct outgoing. */
+/* Sets the deadline. A `timeout` of 0 selects the idle timeout, which each ACK restarts. */
 static inline void set_timeout(struct delivery* message, uint64_t timeout, uint64_t now) {
     message->idle_timeout = timeout == 0 ? IDLE_TIMEOUT_MS * MS : 0;
     message->deadline = add_saturating(now, timeout == 0 ? message->idle_timeout : timeout);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The events that wait for the program, and the calls whose ends it waits for. */
+/* Events queued for the application, and the calls whose results it awaits. */
 #pragma once
 
 #include "protocol/base/containers.h"
@@ -10,15 +10,15 @@ struct key {
     uint64_t conversation, number;
 };
 
-/* Only the core of a binding has these events. Their messages carry texts. */
-#define EVENT_NOTICE ((ph_event_kind)(PH_PARTS + 1)) /* as for ph_identity.notify */
-#define EVENT_MISSED ((ph_event_kind)(PH_PARTS + 2)) /* the ticket is the count of the messages */
-#define EVENT_JOB ((ph_event_kind)(PH_PARTS + 3))    /* a watched one has room, or is cancelled */
-#define EVENT_ROOM ((ph_event_kind)(PH_PARTS + 4))   /* for messages, perhaps */
-#define EVENT_UNSENT \
-    ((ph_event_kind)(PH_PARTS + 5)) /* a message to all; without a name: an answer */
+/* Extra event kinds for language bindings. The message of such an event carries a text. */
+#define EVENT_NOTICE ((ph_event_kind)(PH_PARTS + 1)) /* a text as for ph_identity.notify */
+#define EVENT_MISSED ((ph_event_kind)(PH_PARTS + 2)) /* pub/sub loss; ticket = message count */
+#define EVENT_JOB ((ph_event_kind)(PH_PARTS + 3))    /* a watched job has room, or is cancelled */
+#define EVENT_ROOM ((ph_event_kind)(PH_PARTS + 4))   /* there may be room to send again */
+/* A pub/sub message, or a reply if the event names no capability, was not delivered. */
+#define EVENT_UNSENT ((ph_event_kind)(PH_PARTS + 5))
 
-/* How far a call had come when its time was up. */
+/* How far a call had got when it timed out. */
 enum timeout_cause {
     NOT_ACKED,
     PROVIDER_HAS_IT,
@@ -29,13 +29,14 @@ enum timeout_cause {
     STILL_RUNNING,
 };
 
-/* What ph_event has no room for. */
+/* Details of an event that do not fit in the public ph_event. */
 struct event_detail {
-    struct key key; /* of a job; the sender of missed messages; the provider of a call, or nil */
-    ph_error code;  /* the last error of a router or a receiver */
+    /* A job's key; or in `from`: a publisher, or a call's provider (nil if unknown). */
+    struct key key;
+    ph_error code; /* the last error of a router or a receiver */
     enum timeout_cause cause;
-    bool undelivered;                                       /* no program has got the message */
-    char capability[sizeof((ph_address*)NULL)->capability]; /* of a call */
+    bool undelivered; /* the message has certainly reached no application */
+    char capability[sizeof((ph_address*)NULL)->capability]; /* destination of the call */
 };
 
 struct queued {
@@ -48,15 +49,15 @@ struct event_list {
     struct queued *first, *last;
 };
 
-/* The end of a message with a receipt is the event PH_ANSWER. */
+/* A receipt asks for the event PH_ANSWER when a one-way message is delivered or fails. */
 enum receipt_kind {
     NO_RECEIPT,
     RECEIPT,         /* closing waits for the message */
-    AWAITED_RECEIPT, /* a call waits for it, and learns if it is given up */
+    AWAITED_RECEIPT, /* a blocking call waits for the message, and learns if it is given up */
 };
 
 struct receipt {
-    struct entry entry; /* by the message id, which changes if its pack is refused */
+    struct entry entry; /* keyed by message id, which changes if the message's batch is refused */
     uint64_t ticket;
     enum receipt_kind kind;
 };
@@ -66,21 +67,21 @@ struct receipts {
     size_t unawaited;
 };
 
-/* The gatherings that the program has not taken. */
+/* Scatter-gather calls whose results the application has not taken. */
 struct gatherings {
-    struct table all, calls; /* by their tickets */
+    struct table all, calls; /* gatherings and their requests, each keyed by ticket */
     struct link list;
-    struct event_list replies; /* to those calls */
+    struct event_list replies; /* PH_ANSWER events of the requests in `calls` */
 };
 
 /* The options of a request or a message. */
 struct call {
     ph_context context;
-    bool has_conversation; /* also if that is 0 */
+    bool has_conversation; /* a conversation is named, even if its id is 0 */
     bool in_parts;
-    bool tells_undelivered; /* by PH_NOT_DELIVERED, which programs of 0.1.0 do not know */
+    bool tells_undelivered; /* may fail with PH_NOT_DELIVERED, which release 0.1.0 lacks */
     uint64_t timeout;
-    enum receipt_kind receipt; /* without one, a message has no timeout but IDLE_TIMEOUT_MS */
+    enum receipt_kind receipt; /* without a receipt, a message has only the idle timeout */
 };
 
 /* `context` may be NULL. */
@@ -91,7 +92,7 @@ static inline struct call call_of(const ph_context* context, uint64_t timeout) {
                          .timeout = timeout};
 }
 
-/* A message that the program sends. */
+/* A message that the application sends. */
 struct outgoing {
     const ph_address* to;
     const void* data;
@@ -99,16 +100,16 @@ struct outgoing {
     uint64_t conversation;
     bool has_conversation, acknowledge;
     uint8_t priority;
-    uint64_t timeout;        /* 0: it is sent while its receiver reports */
-    struct receipt* receipt; /* until it has its message id; may be NULL */
-    uint64_t ticket;         /* of the receipt */
-    /* What only a message in a frame of its own can have. */
+    uint64_t timeout;        /* 0: keep sending for as long as the receiver sends ACKs */
+    struct receipt* receipt; /* owned here until the message has its id; may be NULL */
+    uint64_t ticket;         /* the receipt's ticket, set by receipt_enter() */
+    /* Options that can keep a message out of a batch. */
     struct trace trace;
     const ph_header* headers; /* NULL: none */
-    bool waits;               /* for its destination */
+    bool waits;               /* wait for an absent destination instead of failing */
 };
 
-/* Whether two messages may share a frame, and so a deadline. */
+/* Whether two timeouts are close enough for their messages to share a frame, and so a deadline. */
 static inline bool is_same_timeout(uint64_t a, uint64_t b) {
     return (a == 0) == (b == 0) && max_u64(a, b) - min_u64(a, b) <= 10 * MS;
 }

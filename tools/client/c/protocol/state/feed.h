@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Messages to all providers. A feed is what one sender sends to one capability, and a subscription
- * is what a provider knows of a feed. routing/messages-to-all.md has the rules. */
+/* Pub/sub state. A feed is what one publisher sends to one capability, and a subscription is what a
+ * subscriber knows of a feed. routing/messages-to-all.md has the rules. */
 #pragma once
 
 #include "protocol/base/containers.h"
@@ -8,24 +8,24 @@
 
 enum { TLV_PIECE = 64, TLV_PACING, TLV_STATUS, TLV_PROGRESS, TLV_VOID };
 
-enum { TLV_SUBSCRIBERS_AFTER = 69, TLV_SUBSCRIBER }; /* in a query and its reply */
+enum { TLV_SUBSCRIBERS_AFTER = 69, TLV_SUBSCRIBER }; /* in a query and its response */
 
-enum { TLV_LEFT_OUT = 75 }; /* in an error: not all listeners have got the frame */
+enum { TLV_LEFT_OUT = 75 }; /* in a router error: not all subscribers got the frame */
 
 enum { PIECE_BYTES = 8, PACING_BYTES = 6, STATUS_BYTES = 30, PROGRESS_BYTES = 21, GAP_BYTES = 16 };
 
-enum { FEED_GAPS_MAX = 8 }; /* in one report */
+enum { FEED_GAPS_MAX = 8 }; /* gaps in one ACK */
 
-enum { UNPLACED = 1, LEAVES = 2 }; /* flags of a report */
+enum { UNPLACED = 1, LEAVES = 2 }; /* ACK flags: start position unknown; subscriber is leaving */
 
-/* The attempt bits of a frame. A router's error repeats them. */
+/* Pub/sub uses the attempt bits of a frame as flags. A router's error echoes them. */
 enum {
     WANTS_ACK = 1 << ATTEMPT_SHIFT,
     IS_RETRANSMIT = 2 << ATTEMPT_SHIFT,
 };
 
-/* A message id has the id of the feed, and then the number of the message. A position has that
- * number, and then an offset in the message. */
+/* A message id consists of the feed id and the message number. A position consists of the message
+ * number and a byte offset in that message. */
 enum { NUMBER_BITS = 40, OFFSET_BITS = 24, FEED_IDS = 1 << 24 };
 
 static inline uint64_t position_of(uint64_t message_id) {
@@ -40,7 +40,7 @@ static inline size_t offset_at(uint64_t position) {
     return position & ((1U << OFFSET_BITS) - 1);
 }
 
-/* The first position at which a message begins, from this one on. */
+/* Rounds a position up to the start of a message. */
 static inline uint64_t next_message_at(uint64_t position) {
     return position_of(number_at(position) + (offset_at(position) != 0 ? 1 : 0));
 }
@@ -49,43 +49,46 @@ static inline bool is_of_feed(const struct frame* frame) {
     return (frame->flags & (EXTENDED | PART | ACKNOWLEDGE)) == (EXTENDED | PART);
 }
 
-/* The time over which so many providers spread their reports. */
+/* The ACK spread: the time over which this many subscribers spread their ACKs. */
 static inline uint64_t spread_of(size_t subscribers) {
     return subscribers > 64 ? 20 * (uint64_t)subscribers : 0;
 }
 
-/* --- the sender --- */
+/* --- publisher --- */
 
-/* Consecutive messages of one conversation and priority, as records. A long message is alone. */
+/* Stores consecutive messages of one conversation and priority as records. A long message has a
+ * bundle to itself. */
 struct bundle {
     struct bundle* next;
     uint64_t conversation;
     struct trace trace;
     uint8_t priority;
-    size_t long_bytes;         /* its record has the length 0 */
-    unsigned refragmentations; /* how often its messages were divided anew */
+    size_t long_bytes;         /* size of the long message, whose record then states the length 0 */
+    unsigned refragmentations; /* how often its messages were fragmented anew */
     uint64_t fragmented_at;
     uint64_t offset; /* bytes of all earlier bundles of the feed */
     size_t used, size;
     uint8_t data[];
 };
 
-/* Marks in the first byte of a record. */
-enum { REJECTED = 0x80, SUSPECT = 0x40 }; /* a policy drops it; it is repeated outside of packs */
+/* Marks in the first byte of a record. REJECTED: a policy drops the message. SUSPECT: its frame
+ * does not get through, so the message is retransmitted outside of batches. */
+enum { REJECTED = 0x80, SUSPECT = 0x40 };
 
+/* A position in a feed, and where its message is stored. */
 struct cursor {
     uint64_t position;
-    struct bundle* bundle; /* NULL: the feed has none */
-    size_t at;             /* of the record */
+    struct bundle* bundle; /* NULL if the feed has no bundle */
+    size_t at;             /* offset of the record in bundle->data */
 };
 
-/* A frame that went to all. It ends where the next one begins. */
+/* History entry for a frame sent to all subscribers. The frame ends where the next one begins. */
 struct sent {
     struct cursor start;
     uint64_t at;
-    uint64_t shared_at;                   /* of its last retransmission to the capability, or 0 */
-    uint8_t shared_rounds, failed_rounds; /* that have begun with it */
-    bool is_unshareable; /* that has not helped, so each member needs rounds of its own */
+    uint64_t shared_at; /* time of the last retransmission to the capability, or 0 */
+    uint8_t shared_rounds, failed_rounds; /* shared repair rounds that began with this frame */
+    bool is_unshareable; /* shared repairs have not helped, so each member gets its own rounds */
 };
 
 enum {
@@ -95,194 +98,208 @@ enum {
     LISTED_SILENT = 8,
     LISTED_DRAINING = 16,
     LISTED_STOPPED = 32,
-    LISTED_NOTIFIED = 64, /* it gets a notice after each outage */
+    LISTED_NOTIFIED = 64, /* the subscriber gets a notice after each outage */
     LISTED_UNAVAILABLE = LISTED_ROUTER_OUT | LISTED_SILENT | LISTED_DRAINING | LISTED_STOPPED,
 };
 
-/* An entry of the router's list. */
+/* One entry of the router's subscriber list. */
 struct subscriber {
     ph_id id;
     uint8_t flags;
     uint64_t changed_at;
 };
 
+/* How the publisher treats a subscriber. */
 enum standing {
-    UNHEARD,     /* listed, and never heard: its client may be an earlier one */
-    KEEPS_UP,    /* the history keeps what it lacks, and the feed may wait for it */
-    LEFT_BEHIND, /* it gets repetitions, but the feed does not wait */
-    HAS_LEFT,    /* it offers the capability no longer */
+    UNHEARD,     /* listed, but has sent no ACK; may be a basic or older client */
+    KEEPS_UP,    /* the history keeps what the member lacks, and the feed may wait for it */
+    LEFT_BEHIND, /* gets retransmissions, but the feed does not wait for it */
+    HAS_LEFT,    /* no longer offers the capability */
 };
 
-/* The positions that a member lacks. */
+/* A range of positions that a member lacks. */
 struct gap {
     uint64_t from, until;
 };
 
 enum { RETAINED_GAPS = 4 };
 
-#define PASSED NEVER /* as a lead: only the history limits it */
+#define PASSED NEVER /* member.lead of a bypassed member: only the history limits the feed */
 
+/* What the publisher knows of one subscriber of a feed. */
 struct member {
     ph_id id;
     enum standing standing;
     uint32_t incarnation;
-    bool listed;        /* by the last query, as available */
-    bool was_listed;    /* by any query */
-    bool extended;      /* the router says so: it answers statuses */
+    bool listed;        /* the last query listed it as available */
+    bool was_listed;    /* some query has listed it */
+    bool extended;      /* listed as an extended client, so it responds to statuses */
     bool is_notified;   /* see LISTED_NOTIFIED */
-    bool is_original;   /* it was listed as silent, and its offer is older than the feed */
-    bool wants_start;   /* its last report was unplaced */
+    bool is_original;   /* listed as silent, with an offer that is older than the feed */
+    bool wants_start;   /* its last ACK had the flag UNPLACED */
     bool is_placing;    /* its start position awaits the response to a status */
-    uint64_t since;     /* it is known */
-    uint64_t absent_at; /* since when queries lack it; NEVER: they do not */
-    uint64_t next;      /* it has all before this position */
-    uint64_t frame;     /* the number of the frame with that position */
-    unsigned room;      /* frames */
-    uint64_t rtt;       /* the least; 0: not measured */
-    bool was_behind;    /* at the last review */
-    uint64_t stuck;     /* time without progress */
-    uint64_t debt;      /* time for which the others have waited */
-    bool must_respond;  /* it is asked at `ask_at`, whatever the feed does */
+    uint64_t since;     /* when the publisher learned of this subscriber */
+    uint64_t absent_at; /* since when queries have not listed it; NEVER while they do */
+    uint64_t next;      /* the member has received everything before this position */
+    uint64_t frame;     /* number of the frame that contains `next` */
+    unsigned room;      /* receive window, in frames */
+    uint64_t rtt;       /* minimum RTT; 0 if not measured */
+    bool was_behind;    /* it lacked frames at the last review of the members */
+    uint64_t stuck;     /* time for which it has been behind without progress */
+    uint64_t debt;      /* total time for which it has delayed the other members; decays */
+    bool must_respond;  /* poll it at `ask_at` even if it is not behind */
     uint64_t ask_at, wait;
-    unsigned asks; /* while it was unheard */
+    unsigned asks; /* statuses sent to it while it was UNHEARD */
+    /* Congestion window in frames, and ACKed frames that count towards its next increase. */
     unsigned window, growth;
-    uint64_t recovery; /* losses before this position have shrunk the window; 0: none has */
-    uint64_t lead;     /* frames by which the feed may exceed the window */
-    uint64_t blame;    /* time for which it has lately kept most others idle */
-    bool has_filled;   /* the history, in this burst; then it gets no blame */
-    /* As of the last review: the first frame that must wait for it, and up to which frame it is
-     * nearly idle. */
+    uint64_t recovery; /* losses before this position have already shrunk the window; 0 if none */
+    uint64_t lead;     /* frames by which the feed may exceed this member's window, or PASSED */
+    uint64_t blame;    /* recent time for which it kept most others idle; leads to a bypass */
+    bool has_filled;   /* it has filled the history in this burst, so `blame` does not grow */
+    /* Frame numbers as of the last review: the first frame that must wait for this member, and the
+     * frame up to which the member uses at most a fifth of its window. */
     uint64_t limit, idle_until;
-    /* It counts as alive until a query from this time on. 0: the last query has lacked it. */
+    /* The member counts as alive until a query made at or after this time. 0 if the last query did
+     * not list it. */
     uint64_t expected_until;
-    uint64_t known_frames;       /* it has answered a status that announced so many */
-    uint64_t heard_at, moved_at; /* of its last report, and of the last one with progress */
-    uint64_t responded_at;       /* when the last status was sent that it has answered */
-    uint64_t keepalive_at;       /* of the last one */
+    uint64_t known_frames;       /* frames announced by the latest status to which it responded */
+    uint64_t heard_at, moved_at; /* times of its last ACK, and of its last ACK with progress */
+    uint64_t responded_at;       /* send time of the latest status to which it responded */
+    uint64_t keepalive_at;       /* when it was last sent a keepalive status */
 
-    struct gap gaps[RETAINED_GAPS]; /* the first ones of its last report; unused ones end at 0 */
-    uint64_t repair_at; /* they wait until then; 0: they do not wait; NEVER: for the pacer */
-    uint64_t counted;   /* the pacer knows the fate of its first copies before this position */
-    uint64_t gathered;  /* gaps before this position have waited for the reports of others */
+    struct gap gaps[RETAINED_GAPS]; /* first gaps of its last ACK; unused ones end at 0 */
+    uint64_t repair_at; /* repairs wait until then; 0: no wait; NEVER: they wait for the pacer */
+    uint64_t counted;   /* first copies before this position are counted in the pacer */
+    uint64_t gathered;  /* gaps before this position have already waited for other members' ACKs */
 
-    /* A round of repetitions lasts until the status behind them is answered. */
-    uint64_t repaired; /* position; 0: there is no round */
+    /* A repair round lasts until the member responds to the status behind the retransmissions. */
+    uint64_t repaired; /* position up to which this round has retransmitted; 0 if no round */
     uint32_t repaired_stamp;
-    uint64_t repaired_at;   /* of the first frame in the round */
+    uint64_t repaired_at;   /* send time of the round's first frame */
     bool shares_repairs;    /* this round goes to the capability */
-    unsigned retransmits;   /* frames in the round */
+    unsigned retransmits;   /* frames retransmitted in this round */
     unsigned tries;         /* rounds without progress */
-    unsigned longest;       /* status that it has got in them */
-    uint64_t narrow_until;  /* padded statuses have not reached it, so it is not passed before */
-    unsigned restarts;      /* of the long message at `next` */
-    uint64_t retransmitted; /* frames before this position count as repeated once */
-    uint64_t paid_until;    /* its own allowance for further repetitions is spent until then */
+    unsigned longest;       /* size of the largest padded status received during those rounds */
+    uint64_t narrow_until;  /* not bypassed earlier, because padded statuses did not reach it */
+    unsigned restarts;      /* reassembly restarts of the fragmented message at `next` */
+    uint64_t retransmitted; /* frames before this position count as retransmitted once */
+    uint64_t paid_until;    /* token bucket for its further retransmissions; see spend() */
 };
 
+/* Publisher-side state of the messages to all subscribers of one capability. */
 struct feed {
     struct entry by_capability, by_id;
     struct link by_age, to_list;
     struct timer timer;
     ph_address to;
     uint32_t id;
-    uint8_t priority;      /* of statuses: the highest since all messages were last confirmed */
-    uint64_t conversation; /* of messages that name none */
+    uint8_t priority;      /* for statuses: the highest since all messages were last confirmed */
+    uint64_t conversation; /* conversation id for messages that name none */
     uint64_t began_at;
 
     struct bundle *oldest, *newest;
-    uint64_t messages;    /* that were accepted */
-    struct cursor unsent; /* all before it has gone to all */
-    size_t queued;        /* bytes from there on */
+    uint64_t messages;    /* count of messages accepted from the application */
+    struct cursor unsent; /* first position that has not been sent to the capability */
+    size_t queued;        /* bytes from `unsent` on */
     size_t retained;      /* bytes of all bundles and frames */
-    size_t reserved;      /* those from `needed` on that were sent */
-    struct sent* history; /* a ring; its size is a power of two */
+    size_t reserved;      /* bytes sent from frame `needed` on, which the history must keep */
+    struct sent* history; /* ring of sent frames; its size is a power of two */
     size_t history_size;
-    uint64_t first_frame, frames; /* the numbers of the oldest one in it, and of the next one */
-    uint64_t sent_at, dropped_at; /* of the last frame, and of the last one that is forgotten */
+    /* Numbers of the oldest frame in `history`, and of the next frame. */
+    uint64_t first_frame, frames;
+    /* Send times of the newest frame, and of the newest forgotten one. */
+    uint64_t sent_at, dropped_at;
 
     struct member* members; /* sorted by id */
     size_t member_count, member_size;
     bool listing, has_list;
-    bool was_list_retried;            /* the open query, ahead of its own timer */
+    bool was_list_retried;            /* the open query was retried ahead of its own timer */
     size_t listed_count, list_length; /* available subscribers, and all entries */
     uint64_t listing_at, listed_at;   /* when the last query began; when one last had a result */
     uint64_t listed_frames;           /* `frames` at `listing_at` */
-    unsigned dense;                   /* frames since then that have followed another one closely */
-    uint64_t long_at;                 /* when a long message last began */
+    unsigned dense;   /* frames since `listing_at` that followed another within 1 ms */
+    uint64_t long_at; /* when a long message last began */
 
-    uint64_t listing_position;    /* of the unsent messages at `listing_at` */
-    uint64_t covered_at, covered; /* that time and position, of the last query with a result */
-    uint64_t verified_frames;     /* `listed_frames` of the last result from a settled router */
-    uint64_t unverified_at;       /* when an unsettled list last reset it to 0 */
+    uint64_t listing_position; /* `unsent.position` at `listing_at` */
+    /* `listing_at` and `listing_position` of the last successful query. */
+    uint64_t covered_at, covered;
+    uint64_t verified_frames; /* `listed_frames` of the last result from a settled router */
+    uint64_t unverified_at; /* when a list from an unsettled router last reset `verified_frames` */
     uint64_t confirmed;     /* position; all live subscribers know of the messages before it */
     uint64_t flush_until;   /* position; the end of the messages at the last flush */
-    uint64_t watch_until;   /* queries look for subscribers that were absent */
-    uint64_t progress_at;   /* a subscriber has appeared, or confirmed something */
-    bool had_subscribers;   /* they can count a later gap only if its numbering continues */
+    uint64_t watch_until;   /* until then, queries look for absent subscribers that return */
+    uint64_t progress_at;   /* when a subscriber last appeared or confirmed something */
+    bool had_subscribers;   /* keep the numbering, so that subscribers can count a later gap */
     bool unconfirmed;       /* a live subscriber may not know of all frames */
-    uint64_t failed_frames; /* `frames` when the program was last told of that */
+    uint64_t failed_frames; /* `frames` when the application was last told of `unconfirmed` */
 
     /* What the last review of the members has found. */
     uint64_t reviewed_at, review_at;
     uint64_t limit;  /* the number of the first frame that must wait */
     uint64_t needed; /* the first frame that a member that keeps up lacks */
-    /* Of the members that set the pace: they keep up, and are not passed. */
-    uint64_t slowest; /* the least sum of frame and lead */
-    unsigned window;  /* the least */
-    unsigned allowed; /* the same, with room and crowd */
+    /* The next three are minimums over the members that set the pace: those that keep up and are
+     * not bypassed. */
+    uint64_t slowest; /* member.frame + member.lead */
+    unsigned window;  /* congestion window, in frames */
+    unsigned allowed; /* window_for(), which includes the receive and fan-out windows */
     uint64_t waited;  /* time since the last frame in which only some have held the feed back */
+    /* Members that set the pace, and how many of them block the next frame. */
     size_t pacing, holding_back;
     size_t unheard;
-    size_t basic;        /* those of them that would take a retransmission for a new message */
-    uint64_t unheard_at; /* when the last one was listed */
-    bool has_laggards;   /* someone else may need the history */
+    size_t basic; /* UNHEARD subscribers that would take a retransmission for a new message */
+    uint64_t unheard_at; /* when the newest UNHEARD subscriber was listed */
+    bool has_laggards;   /* a subscriber that does not keep up may need the history */
     bool is_repairing;   /* a live member lacks frames, and has room for them */
-    bool unsettled;      /* a provider is still expected to confirm messages */
-    uint64_t debt;       /* the highest of late; a new member begins with it */
+    bool unsettled;      /* a subscriber is still expected to confirm messages */
+    uint64_t debt;       /* highest recent member.debt; a new member starts with it */
 
-    uint64_t paid_until;     /* like that of a member, for the allowance that all have in common */
-    uint64_t furthest;       /* the highest position that a member has confirmed */
-    uint64_t poll_at;        /* under congestion, for a frame that no member has confirmed */
-    uint64_t voided;         /* the end of the last message that was given up for a member */
-    uint64_t left_out_below; /* messages before this number are counted, if listeners lack them */
-    uint64_t tells_at;       /* when the program may be told of that again */
-    uint64_t direct_until;   /* frames to single members of a crowd have used the time until then */
+    uint64_t paid_until; /* token bucket for retransmissions that all members share; see spend() */
+    uint64_t furthest;   /* the highest position that a member has confirmed */
+    uint64_t poll_at;    /* next poll, under congestion, for a frame that no member has confirmed */
+    uint64_t voided;     /* end position of the last message that was voided for a member */
+    uint64_t left_out_below; /* TLV_LEFT_OUT errors for lower message numbers are already counted */
+    uint64_t tells_at; /* when the application may next be told that subscribers were left out */
+    uint64_t direct_until; /* with a large fan-out, paces frames to single members */
     unsigned fan_out_window;
-    unsigned unmarked; /* frames since the last one that wanted reports */
+    unsigned unmarked; /* frames since the last one with WANTS_ACK */
     unsigned run;      /* frames since the last pause */
     unsigned tokens;   /* frames that may leave before `tokens_at`, if no window paces them */
     uint64_t tokens_at;
-    unsigned size; /* of datagrams that reach all members */
+    unsigned size; /* datagram size in bytes that reaches all members */
+    /* When a lowered `size` is raised again; NEVER if it is not lowered. */
     uint64_t raise_at;
-    uint64_t batches_at; /* a router has refused a pack, so none is sent before */
-    /* A router of an earlier release is on the way. All repetitions then go to the capability. */
+    uint64_t batches_at; /* no batch is sent earlier, because a router has refused one */
+    /* Until this time, all retransmissions go to the capability, because a router of an earlier
+     * release is on the path. */
     uint64_t old_router_until;
 
-    struct paced_flow paced; /* its repairs; new frames only with `paces_new_frames` */
+    struct paced_flow paced; /* paces repairs, and new frames only with `paces_new_frames` */
     bool paces_new_frames;   /* the last loss was before the fan-out */
-    unsigned payload_bytes;  /* a moving average over its frames */
-    /* Positions of first copies. Some member has reported the frame before each end as received, or
-     * as lost. */
+    unsigned payload_bytes;  /* moving average of the payload per frame */
+    /* Positions of first copies. Some member's ACK has shown the frame before each position as
+     * received, or as lost. */
     uint64_t arrived_until, lost_until;
-    uint64_t lost_from;      /* the start of the last reported loss */
+    uint64_t lost_from;      /* position at which the latest loss in an ACK starts */
     uint64_t unshared_until; /* a frame number; paced repairs before it go to single members */
     size_t next_repaired;    /* the index of the member that goes first in the pacer's next turn */
 
-    bool hurried;        /* the program waits until it is settled */
+    bool hurried;        /* the application waits until all messages are confirmed */
     bool has_same_trace; /* the last two messages have the same trace context, or none */
 };
 
-/* See feeds/feed_budget.c. */
+/* The frame allowance that all feeds share after a rate limit. See feeds/feed_budget.c. */
 struct feed_budget {
-    uint64_t period;                       /* the number of the current one */
-    uint64_t used, used_before, allowance; /* frames in it, in the one before, and at most */
-    bool was_full;                         /* the one before */
-    uint64_t safe_allowance;               /* as set by the last refusal */
+    uint64_t period; /* number of the current period */
+    /* Frames: in this period, in the last one, and the limit. */
+    uint64_t used, used_before, allowance;
+    bool was_full;           /* the previous period used up its allowance */
+    uint64_t safe_allowance; /* `allowance` as set by the last refusal */
     uint64_t refused_at, limited_until;
     uint64_t polls_paid_until;
-    /* By how much the last query and the last status have exceeded their least round trips. */
+    /* Queueing delays: by how much the last query and the last status exceeded their minimum
+     * RTTs. */
     uint64_t query_delay, status_delay, status_delay_at;
-    uint64_t least_query_time; /* at the current router; 0: not measured */
+    uint64_t least_query_time; /* minimum RTT of a query at the current router; 0 if not measured */
     unsigned router;
 };
 
@@ -291,15 +308,15 @@ struct feeds {
     struct table by_capability, by_id;
     struct link by_age;
     struct timers timers;
-    struct feed* last;                                     /* that got a message */
-    uint32_t begun;                                        /* feeds so far */
-    uint64_t secret[2];                                    /* of their ids */
-    size_t queued, retained, reserved, members, unsettled; /* of all */
+    struct feed* last;  /* the feed that got the latest message */
+    uint32_t begun;     /* count of feeds started so far */
+    uint64_t secret[2]; /* key from which feed ids are derived */
+    size_t queued, retained, reserved, members, unsettled; /* totals over all feeds */
     unsigned listings;                                     /* open queries */
-    unsigned more_listings;                                /* that may be open on a long path */
-    struct link to_list;                                   /* feeds that wait to start one */
-    uint64_t page_at;                                      /* of the last reply */
-    bool were_full;                                        /* see feeds_are_full() */
+    unsigned more_listings; /* additional open queries allowed on a path with a high RTT */
+    struct link to_list;    /* feeds that wait to start a query */
+    uint64_t page_at;       /* when the last page of a subscriber list arrived */
+    bool were_full;         /* see feeds_are_full() */
     bool closing;
     uint64_t closing_at;
 };
@@ -308,29 +325,30 @@ enum {
     FEED_WINDOW_FIRST = 64,
     FEED_WINDOW_MIN = 16,
     FEED_WINDOW_MAX = 1024, /* frames */
+    /* A member is left behind after this long without progress, or with this much `debt`. */
     LEAVE_BEHIND_MS = 2000,
-    TOLERATED_MS = 50, /* a wait of the others that is no debt */
-    UNHEARD_MS = 200,  /* after that, one that has not reported probably never will */
-    LAZY_MS = 300,     /* by then a provider has reported unasked */
-    QUIET_MS = 20,     /* after a burst; then the providers that lack its end are asked */
-    RTT_MAX_MS = 250,  /* assumed of a member at most */
-    ROUND_WAIT_MS = 5, /* between rounds that have brought no progress */
-    POLL_MAX_MS = 250, /* between polls of a member that the feed waits for */
+    TOLERATED_MS = 50, /* a member may delay the others this long without adding to its `debt` */
+    UNHEARD_MS = 200,  /* a subscriber without an ACK for this long probably never sends one */
+    LAZY_MS = 300,     /* within this time, a subscriber sends an ACK without being polled */
+    QUIET_MS = 20,     /* silence after a burst until the members that lack its end are polled */
+    RTT_MAX_MS = 250,  /* upper bound on the RTT assumed for a member */
+    ROUND_WAIT_MS = 5, /* pause between repair rounds that brought no progress */
+    POLL_MAX_MS = 250, /* longest interval between polls of a member that the feed waits for */
     FEED_BURST = 8,
     FAN_OUT_WINDOW_MIN = 8,
-    FAN_OUT_ROUND_MS = 40, /* for which the copies of one window may occupy a router */
+    FAN_OUT_ROUND_MS = 40, /* how long the copies of one window may occupy a router */
 };
 
 static inline struct sent* sent_frame(const struct feed* feed, uint64_t number) {
     return &feed->history[number & (feed->history_size - 1)];
 }
 
-/* Where a frame begins. One that was not sent yet begins behind all others. */
+/* The position at which a frame begins. For an unsent frame, this is the first unsent position. */
 static inline uint64_t start_of_frame(const struct feed* feed, uint64_t number) {
     return number < feed->frames ? sent_frame(feed, number)->start.position : feed->unsent.position;
 }
 
-/* What lies before it cannot be repeated any more. */
+/* The oldest position in the history. Nothing before it can be retransmitted. */
 static inline uint64_t floor_of(const struct feed* feed) {
     return start_of_frame(feed, feed->first_frame);
 }
@@ -339,7 +357,7 @@ static inline uint64_t message_id_at(const struct feed* feed, uint64_t position)
     return (uint64_t)feed->id << NUMBER_BITS | number_at(position);
 }
 
-/* Whether every provider reads the frames of a feed. */
+/* Whether every listed subscriber has sent an ACK, and so understands the frames of a feed. */
 static inline bool has_only_members(const struct feed* feed) {
     return feed->has_list && feed->unheard == 0 && feed->member_count != 0;
 }
@@ -355,7 +373,7 @@ static inline bool is_unconfirmed(const struct feed* feed, const struct member* 
             (member->next < feed->unsent.position && member->known_frames < feed->frames));
 }
 
-/* Then the copies take a router so long that the feed could overload it. */
+/* Whether a router needs so long to make the copies that the feed could overload it. */
 static inline bool is_large_fan_out(const struct feed* feed) {
     return spread_of(subscriber_count(feed)) != 0;
 }
@@ -365,7 +383,8 @@ static inline uint64_t timeout_for(const struct feed* feed, const struct member*
            spread_of(subscriber_count(feed));
 }
 
-/* A token bucket that holds `credit`. */
+/* Takes `cost` from a token bucket of size `credit`, both as times. `*paid_until` is when the
+ * bucket is full again. Returns false if it is empty. */
 static inline bool spend(uint64_t* paid_until, uint64_t cost, uint64_t credit, uint64_t now) {
     if (*paid_until >= now + credit) {
         return false;
@@ -374,13 +393,14 @@ static inline bool spend(uint64_t* paid_until, uint64_t cost, uint64_t credit, u
     return true;
 }
 
-/* The frames that may be on their way to a member. */
+/* How many frames may be in flight to a member. */
 static inline unsigned window_for(const struct feed* feed, const struct member* member) {
     return (unsigned)min_u64(min_u64(member->window, member->room),
                              is_large_fan_out(feed) ? feed->fan_out_window : NEVER);
 }
 
-/* Counts a frame to a single member. False: in a crowd, `burst` of them have just been sent. */
+/* Paces frames to single members of a large fan-out at 20,000 per second, `burst` at a time. Counts
+ * the frame, or returns false if it must wait. */
 static inline bool feed_admit_unicast(struct feed* feed, unsigned burst, uint64_t now) {
     const uint64_t each = 50;
     if (is_large_fan_out(feed) && feed->direct_until >= now + burst * each) {
@@ -390,67 +410,71 @@ static inline bool feed_admit_unicast(struct feed* feed, unsigned burst, uint64_
     return true;
 }
 
-/* A router of an earlier release drops a frame for over 64 listeners, and says so only if asked. */
+/* A router of an earlier release drops a frame for over 64 subscribers, and says so only if
+ * asked. */
 static inline bool may_exceed_old_limit(const struct feed* feed) {
     return feed->unheard > 64;
 }
 
-/* Any agent can send a report. Only the router's list shows that it may know of the feed. */
+/* Whether an agent may be treated as a subscriber. Any agent can send an ACK, so only the router's
+ * list shows that it may know of the feed. */
 static inline bool may_listen(const struct feed* feed, const struct member* member) {
     return member->was_listed || !feed->has_list;
 }
 
-/* --- the provider --- */
+/* --- subscriber --- */
 
-/* What the senders share: subscriptions, and bytes of held pieces. */
+/* Limited resources that publishers share: subscriptions, and bytes of buffered frames. */
 enum feed_stock { FEED_PLACES, FEED_HELD, FEED_STOCKS };
 
 enum { STOCK_RANKS = 27 };
 
 struct stock {
     size_t used;
-    struct link ranks[STOCK_RANKS]; /* the shares, by the logarithm of their amounts */
+    struct link ranks[STOCK_RANKS]; /* stock_quota lists, indexed by the logarithm of the amount */
 };
 
-/* Of one sender. */
+/* How much of a stock one publisher uses. */
 struct stock_quota {
     struct link link;
     size_t amount;
-    struct link subscriptions; /* their parts, the idlest first */
+    struct link subscriptions; /* stock_part of each subscription, the longest idle first */
 };
 
-/* Of one subscription. */
+/* How much of a stock one subscription uses. */
 struct stock_part {
     struct link link;
     size_t amount;
 };
 
-/* How many have sent bursts of late. */
+/* Counts the publishers or feeds that recently sent bursts. They divide the receive window. */
 struct bursts {
     uint64_t period;   /* counts tenths of a second */
     unsigned count[2]; /* in this period, and in the one before */
 };
 
-/* A sender, while the provider knows a feed of it. */
+/* A publisher, tracked while this subscriber knows one of its feeds. */
 struct publisher {
     struct entry entry;
     ph_id id;
     struct stock_quota has[FEED_STOCKS];
     struct bursts feeds;
-    uint64_t reordering; /* the time that its late frames need; 0: none has been late */
+    /* Reordering window: how long to wait for a late frame; 0 if none was late. */
+    uint64_t reordering;
     uint64_t reordered_at;
 };
 
 /* A frame of a feed, and the positions that it covers. */
 struct piece {
-    struct link link; /* among the held ones; then its TLVs and data follow */
+    struct link link; /* node in subscription.held; the TLVs and data then follow this struct */
     uint64_t start, end;
     size_t total; /* bytes of the message, if it is a fragment */
-    size_t each;  /* and of the fragments before the last */
-    uint64_t at;  /* when it came */
+    size_t each;  /* bytes of each non-final fragment of that message */
+    uint64_t at;  /* arrival time */
     struct frame frame;
 };
 
+/* Subscriber-side state of one feed. */
 struct subscription {
     struct entry entry;
     struct link by_age;
@@ -459,38 +483,40 @@ struct subscription {
     struct stock_part uses[FEED_STOCKS];
     uint32_t id;
     ph_address to;
-    uint8_t priority; /* of the next report: the highest of the frames that it covers */
+    uint8_t priority; /* for the next ACK: the highest priority of the frames that it covers */
 
-    bool placed;      /* it knows where it begins */
-    bool is_retained; /* although idle: the next frame may reveal a gap */
-    bool left;        /* the agent offers the capability no longer */
-    bool full;        /* a frame waits for room */
-    /* Where it began when the sender was silent. 0: it has not, or the sender has spoken since. */
+    bool placed;      /* the start position is known */
+    bool is_retained; /* kept although idle, because the next frame may reveal a gap */
+    bool left;        /* this agent no longer offers the capability */
+    bool full;        /* a frame waits for buffer space, so ACKs state a receive window of 0 */
+    /* Start position that was assumed because the publisher was silent. 0 if none was assumed, or
+     * the publisher has stated the start since. */
     uint64_t guessed_start;
     uint64_t next;
-    uint64_t floor,
-        top;          /* what is missing before the first is missed; the sender is at the second */
-    struct link held; /* pieces, by their start */
+    /* Positions: messages missing below `floor` count as missed; the publisher has sent up to
+     * `top`. */
+    uint64_t floor, top;
+    struct link held; /* out-of-order pieces, sorted by start position */
     size_t held_count;
-    ph_message* partial;   /* the long message at `next` */
-    struct piece last;     /* of its fragments; without TLVs and data */
-    struct sender* sender; /* valid while it has one, or takes a piece */
-    struct link by_step;   /* while it has one */
-    uint64_t step_at;      /* when that began, or had grown by another sixteenth */
-    bool was_slow;         /* it has lost its place for that reason */
-    uint64_t missed;       /* since the last message for the program */
+    ph_message* partial;   /* the message at `next` that is being reassembled, or NULL */
+    struct piece last;     /* latest fragment of `partial`, without TLVs and data */
+    struct sender* sender; /* valid while there is a `partial`, or a piece is being processed */
+    struct link by_step;   /* node in subscriptions.by_step while there is a `partial` */
+    uint64_t step_at;      /* when `partial` began, or last grew by another sixteenth */
+    bool was_slow;         /* `partial` was evicted for growing too slowly */
+    uint64_t missed;       /* messages missed since the last one given to the application */
     uint64_t untold;       /* missed messages that wait for their event */
 
     uint64_t heard_at, ack_at, reminded_at;
-    uint64_t period;            /* in which it last counted among the bursts */
-    unsigned subscribers;       /* 0: not known */
-    unsigned ignored_reminders; /* reminders in a row */
-    unsigned silent_reminders;  /* in a row, without a frame of any other feed of its publisher */
-    uint32_t stamp;             /* of the last status */
-    unsigned longest;           /* of those since the last report */
+    uint64_t period;            /* bursts.period in which this feed was last counted */
+    unsigned subscribers;       /* the feed's subscriber count; 0 if unknown */
+    unsigned ignored_reminders; /* consecutive repeated ACKs without a status or progress */
+    unsigned silent_reminders;  /* consecutive repeated ACKs without any frame from the publisher */
+    uint32_t stamp;             /* stamp of the last status, to echo in the next ACK */
+    unsigned longest;           /* size of the largest padded status since the last ACK */
 };
 
-/* NULL: none is held. */
+/* The buffered piece with the lowest position, or NULL. */
 static inline struct piece* first_held(const struct subscription* subscription) {
     return list_is_empty(&subscription->held)
                ? NULL
@@ -503,10 +529,11 @@ struct subscriptions {
     struct timers timers;
     struct table publishers;
     struct stock stocks[FEED_STOCKS];
-    struct link by_step; /* those with a long message, by `step_at` */
+    struct link by_step; /* subscriptions with a partial message, ordered by `step_at` */
     uint64_t missed;
-    unsigned events; /* about missed messages, since the program had taken all events */
+    unsigned events; /* EVENT_MISSED events queued since the application last took all events */
     struct bursts senders;
-    uint64_t isolated_at; /* the agent last had an outage, no router, or one that was cut off */
-    uint64_t released_at; /* the feeds that it has released were last heard before this time */
+    /* When the agent last had an outage, no router, or one that was cut off. */
+    uint64_t isolated_at;
+    uint64_t released_at; /* all forgotten feeds were last heard before this time */
 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Messages that the program gets, the requests that it handles, and the parts of answers. */
+/* Messages for the application, the requests that it handles, and the parts of streamed replies. */
 #pragma once
 
 #include <stdatomic.h>
@@ -7,72 +7,75 @@
 #include "protocol/state/events.h"
 #include "protocol/state/stats.h"
 
-/* Counts the core and the requests that the program has not freed. The last of them frees it. */
+/* Reference count: one for the core, plus the requests that the application has not freed. The last
+ * holder frees this struct. */
 struct request_count {
     atomic_uint holders;
 };
 
-/* What the report of a taken message says. */
+/* Contents of the ACK for an accepted message. */
 struct taken {
     uint8_t attempt;
-    uint8_t bytes; /* of `run`; 0: the message has no order */
+    uint8_t bytes; /* length of `run`; 0 if the message is unordered */
     uint8_t run[RUN_BYTES];
 };
 
-/* It is changed only by job_set_stage(). */
+/* Change the stage only with job_set_stage(). */
 enum job_stage {
-    JOB_DONE, /* answered, or not tracked */
+    JOB_DONE, /* replied to, or not tracked */
     JOB_QUEUED,
-    JOB_STARTED,  /* it has left the inbox */
-    JOB_IN_SLOT,  /* the same, and it counts against ph_set_slots() */
-    JOB_RECALLED, /* it will never start here */
-    JOB_MOVED,    /* the same, and its caller knows that */
+    JOB_STARTED,  /* the request has left the inbox */
+    JOB_IN_SLOT,  /* like JOB_STARTED, and counts against ph_set_slots() */
+    JOB_RECALLED, /* recalled by its caller; never starts here */
+    JOB_MOVED,    /* like JOB_RECALLED, and the caller knows that it will not start here */
 };
 
-/* A request that this agent has taken. */
+/* Provider-side state of a request that this agent has accepted. */
 struct job {
     struct entry entry;
-    struct link by_age;  /* unlisted: the core has forgotten it */
-    atomic_uint holders; /* the core, the message, and the answers */
+    struct link by_age;  /* node in arrivals.jobs_by_age; unlisted once the core forgets the job */
+    atomic_uint holders; /* reference count: the core, the request message, and the replies */
     atomic_bool cancelled;
     uint8_t priority;
-    struct key key; /* of the request */
+    struct key key; /* the request's source and ids */
     uint64_t deadline;
-    bool extended, takes_parts; /* its caller */
-    struct sequence* sequence;  /* of its parts */
-    size_t parts, part_bytes;   /* on their way */
-    struct trace trace;         /* that its answer carries on */
-    bool watched;               /* EVENT_JOB follows */
-    bool abandoned;             /* nothing more is sent for it */
-    uint8_t* collected;         /* the parts for a caller that takes one answer */
+    bool extended, takes_parts; /* the caller is an extended client; it accepts a streamed reply */
+    struct sequence* sequence;  /* orders the parts of the reply */
+    size_t parts, part_bytes;   /* reply parts in flight, and their size */
+    struct trace trace;         /* trace context to pass on in the reply */
+    bool watched;               /* job_wake() queues an EVENT_JOB */
+    bool abandoned;             /* nothing more is sent for this request */
+    uint8_t* collected; /* concatenated parts, for a caller that accepts only a single reply */
     size_t collected_bytes, collected_size;
-    bool returned; /* to its caller, unbegun */
+    bool returned; /* the request was given back to its caller unstarted */
 
     struct sender* caller; /* NULL: the core has forgotten the job */
+    /* Nodes in the caller's lists of the same names; `blocked` is a node in callers.blocked. */
     struct link awaiting_reply, owed, blocked, unacked;
-    struct taken taken; /* for its report */
-    bool asks_again;    /* its caller, if the answer is lost */
+    struct taken taken; /* contents of the request's ACK */
+    bool asks_again;    /* the caller retransmits the request if the reply is lost */
     uint64_t came_at;
-    size_t weight; /* that it holds of REPLY_BYTES */
-    /* Its place in the queue and in its conversation. */
+    size_t weight; /* bytes of the REPLY_BYTES quota that this job holds */
+    /* The job's place in the queue and in its conversation. */
     enum job_stage stage;
-    uint32_t capability; /* see capability_digest(); 0: it is for the agent's id */
+    uint32_t capability; /* capability_digest(); 0 if the request is for the agent's id */
     struct link in_stage, in_order;
-    struct stored* predecessor; /* of its message in the inbox, unless that is the first */
-    struct order* order;        /* while it is listed there */
+    /* Message before the request in the inbox; invalid if that is first. */
+    struct stored* predecessor;
+    struct order* order; /* the sequence whose `jobs` list has `in_order`, or NULL */
     uint32_t seq;
-    bool is_ordered; /* of a named conversation */
-    bool is_held;    /* a binding's handler has it, beyond its batch */
+    bool is_ordered; /* the request belongs to a named conversation */
+    bool is_held;    /* a binding's handler keeps the request beyond its inbox batch */
     uint8_t account;
     uint64_t started_at;
     struct job_count count;
 
-    /* Of its parts. */
+    /* Flow control of a streamed reply. */
     uintptr_t handler_thread; /* for the host: the thread that has received the request */
-    bool holds_up;            /* the program takes no message in place of its blocked handler */
-    bool runs_ahead;          /* of its caller, so that the handler can end */
-    bool refused;             /* by the caller, since `progress_at` */
-    size_t progress;          /* since then */
+    bool holds_up;   /* while the handler is blocked, the application takes no other message */
+    bool runs_ahead; /* parts may be buffered ahead of the caller, so that the handler can end */
+    bool refused;    /* the caller has refused a part since `progress_at` */
+    size_t progress; /* bytes ACKed since `progress_at`; small parts count as larger */
     uint64_t progress_at;
 };
 
@@ -97,27 +100,28 @@ static inline bool is_wanted(const struct job* job, uint64_t now) {
     return job == NULL || (!atomic_load(&job->cancelled) && now < job->deadline);
 }
 
-enum { PARTS_MAX = 256, PART_BYTES_MAX = 1 << 20 }; /* on their way; as many wait for the caller */
+/* Limits on the reply parts in flight for one request. The caller buffers as much again. */
+enum { PARTS_MAX = 256, PART_BYTES_MAX = 1 << 20 };
 
-/* A message and its place in a list. ph_free() takes the message. */
+/* A message with its list node. The application gets only `message`, and passes it to ph_free(). */
 struct stored {
     struct stored* next;
     struct block* block;
     ph_message message;
 };
 
-/* The messages of a frame, and behind them their data. */
+/* One allocation with the messages of a frame, followed by their data. */
 struct block {
-    atomic_uint messages;           /* that were not freed yet */
-    struct request_count* requests; /* if it has a request */
-    struct job* job;                /* of that; a basic caller's only with a queue timeout */
-    struct offer_stats* stats;      /* of its requests; valid only while they are queued */
-    size_t header_bytes;            /* behind the data of its only message */
-    uint64_t missed;                /* before its first message */
+    atomic_uint messages;           /* reference count: messages not yet freed */
+    struct request_count* requests; /* NULL unless the block has a request */
+    struct job* job; /* the request's job; for a basic caller, only with a queue timeout */
+    struct offer_stats* stats; /* counters for its requests; valid only while they are queued */
+    size_t header_bytes;       /* size of the headers behind the data of the block's only message */
+    uint64_t missed;           /* pub/sub messages missed before the block's first message */
     struct trace trace;
-    size_t in_a_row; /* its first so many messages wait in the inbox, and none is a request */
-    size_t weight;   /* its memory; in the inbox, the part of it that each message counts */
-    bool was_served; /* the agent's id, when the block came into the inbox */
+    size_t in_a_row; /* this many leading messages are adjacent in the inbox; none is a request */
+    size_t weight;   /* bytes of memory; in the inbox, the amount charged per message */
+    bool was_served; /* inbox.serves_id when the block entered the inbox */
     uint8_t priority;
     char capability[NAME_MAX_BYTES + 1];
     struct stored stored[];
@@ -127,7 +131,7 @@ static inline struct block* block_of(const ph_message* message) {
     return CONTAINER_OF(message, struct stored, message)->block;
 }
 
-/* Of the data and the headers. */
+/* The size of a message's data plus its headers. */
 static inline size_t payload_bytes(const ph_message* message) {
     return message->bytes + block_of(message)->header_bytes;
 }
@@ -157,22 +161,23 @@ static inline ph_message* stored_take(struct stored_list* list) {
     return &stored->message;
 }
 
-/* The parts of an answer that wait for the program. */
+/* Caller-side buffer for the parts of a streamed reply, until the application takes them. */
 struct stream {
     struct entry entry;
     struct link link;
     uint64_t ticket;
     struct stored_list parts;
     size_t count, bytes;
-    bool begun;           /* the request cannot be repeated any more */
-    struct frame refused; /* for lack of room; without flags: none was */
+    bool begun;           /* a part has arrived, so the request can no longer be retried */
+    struct frame refused; /* last part refused for lack of buffer space; flags are 0 if none */
     bool ended;
     struct queued end;
 };
 
-/* Bytes of messages that the program has not taken. The simulation is built with less. */
+/* Limit on the bytes of messages that the application has not taken. The simulation uses less. */
 #ifndef PH_INBOX_MAX
 #define PH_INBOX_MAX (64 << 20)
 #endif
 
+/* The inbox has two accounts with separate limits. See account_of() in common/round_robin.c. */
 enum { FOR_HANDLERS, FOR_RECEIVE, ACCOUNTS };

@@ -7,8 +7,8 @@
 #include "protocol/state/pool.h"
 #include "protocol/state/quota.h"
 
-/* Microseconds. A message that follows another one within the first time waits for further ones,
- * at most for the second. */
+/* Microseconds. A message that follows another within BATCH_GAP is delayed for batching, by at most
+ * BATCH_WAIT. */
 enum { BATCH_GAP = 50, BATCH_WAIT = 200 };
 
 /* Small messages that will leave in one frame. */
@@ -19,30 +19,32 @@ struct batch {
     uint8_t priority;
     struct trace trace;
     uint64_t conversation, timeout;
-    uint64_t number;   /* of the first message */
-    size_t last_bytes; /* of the last message, also of an earlier pack */
-    bool uneven;       /* its messages differ in length, from each other or from that one */
+    uint64_t number;   /* message id of the first message */
+    size_t last_bytes; /* size of the latest message, even if that was in an earlier batch */
+    bool uneven;       /* some message differed in size from the one before it */
     uint64_t due_at;
 };
 
-/* What is known for packs to a capability. */
+/* State for batching messages to a capability. */
 struct flow {
-    /* Of the capability. */
-    uint64_t last_at, count; /* the messages of the present stream */
-    uint64_t leads;          /* of that stream, which providers have reported */
+    /* Used in the path of a capability. */
+    uint64_t last_at, count; /* current stream of messages: time of the latest, and their number */
+    uint64_t leads;          /* leads of the current stream that providers have ACKed */
+    /* Until these times, all messages or traced messages are sent without batching. */
     uint64_t alone_until, traced_alone_until;
-    size_t overdue; /* leads */
-    /* Of an agent. */
-    uint32_t batches_of;  /* the incarnation that takes such packs */
-    bool has_acked_batch; /* it has reported one */
-    bool has_led;         /* it has sent a lead, so reports tell it that packs are taken */
-    bool has_traced;      /* it has sent a trace context, so ACKs have ACCEPTS_TRACED_BATCHES */
-    uint32_t traced_batches_of; /* the incarnation that has sent that flag */
-    /* Of either. */
-    uint32_t last_trace; /* a digest of the last context that was sent to it */
+    size_t overdue; /* number of overdue leads */
+    /* Used in the path of an agent. */
+    uint32_t batches_of;  /* the agent's incarnation that accepts batches for its capabilities */
+    bool has_acked_batch; /* the agent has ACKed such a batch */
+    bool has_led; /* the agent has sent a lead, so ACKs to it say that batches are accepted */
+    /* The agent has sent a trace context, so ACKs to it have ACCEPTS_TRACED_BATCHES. */
+    bool has_traced;
+    uint32_t traced_batches_of; /* the agent's incarnation that has sent ACCEPTS_TRACED_BATCHES */
+    /* Used in both kinds of path. */
+    uint32_t last_trace; /* digest of the last trace context sent to this destination */
 };
 
-/* A provider, and when a query last had it. */
+/* A provider, and when a query last listed it. */
 struct listed {
     ph_id id;
     uint64_t at;
@@ -55,9 +57,9 @@ enum departure_verdict { PEER_UNEXPLAINED, PEER_MAY_RUN, PEER_GONE, PEER_BEHIND_
 /* What the router has said of a missing provider. See deliveries/departures.c. */
 struct departure {
     enum departure_verdict verdict;
-    uint64_t told_at; /* 0: it has said nothing */
+    uint64_t told_at; /* when the router gave the verdict; 0 if it has not */
     uint64_t gone_at;
-    uint64_t ask_at; /* not before */
+    uint64_t ask_at; /* earliest time to ask the router again */
 };
 
 /* Signs that messages to a capability are lost. See transport/outage.c. */
@@ -69,33 +71,34 @@ struct outage {
     uint64_t basic_until; /* a basic provider has responded, which may ignore probes */
 };
 
-/* The size of a path's datagrams, and its probes. */
+/* Path MTU discovery: the datagram size of a path, and the probes that test it. */
 struct sizing {
-    unsigned datagram_bytes;   /* the longest that arrives, as far as is known */
-    bool confirmed;            /* by the last round of probes */
-    unsigned long_retransmits; /* since then */
-    bool has_oversized;        /* a message may be divided for a larger size */
-    unsigned round;            /* the number of the one that is on its way; 0: none */
-    /* In a row: without any report, and without that of the size. */
+    unsigned datagram_bytes;   /* longest datagram that arrives, as far as is known */
+    bool confirmed;            /* the last round of probes confirmed `datagram_bytes` */
+    unsigned long_retransmits; /* retransmissions of long frames since the last round */
+    bool has_oversized;        /* a message may still be fragmented for a larger size */
+    unsigned round;            /* number of the probe round in flight; 0 if none */
+    /* Consecutive rounds without any ACK, and without an ACK for the current size. */
     unsigned rounds_silent, rounds_lost;
-    unsigned longest_probe; /* that was reported in these rounds */
-    ph_address* to;         /* of probes to a capability; else NULL */
+    unsigned longest_probe; /* size of the largest probe ACKed in these rounds */
+    ph_address* to;         /* address for probes to a capability; otherwise NULL */
     uint64_t conversation;
-    uint32_t secret;   /* in the message ids of the probes; 0: none was sent */
-    uint64_t probe_at; /* no round begins before */
-    uint64_t raise_at; /* then larger sizes are tried */
+    uint32_t secret;   /* random part of the probes' message ids; 0 before the first probe */
+    uint64_t probe_at; /* earliest start of the next round */
+    uint64_t raise_at; /* when to try larger sizes again */
 };
 
 /* Datagrams above the standard size. See transport/jumbo.c. */
 struct jumbo {
-    uint64_t changed_at;   /* the last probe or fallback; 0: none */
-    uint16_t bytes;        /* of a datagram; 0: disabled */
-    uint16_t probed_bytes; /* of the outstanding probe */
-    uint8_t fragments;     /* sent since the last probe */
+    uint64_t changed_at;   /* time of the last probe or fallback; 0 if none */
+    uint16_t bytes;        /* jumbo datagram size; 0 if disabled */
+    uint16_t probed_bytes; /* size of the outstanding probe */
+    uint8_t fragments;     /* fragments sent since the last probe */
     uint8_t backoff_step;
 };
 
-/* A round of probes to a capability, or a frame that was sent once. */
+/* Maps the ids of a round of size probes to a capability, or of a frame that was sent once, back to
+ * the path. */
 struct recent {
     ph_id path;
     uint64_t conversation, number;
@@ -103,24 +106,24 @@ struct recent {
 
 enum { RECENT = 16 };
 
-/* An agent or a capability. All messages to it share its window. */
+/* State for one destination: an agent or a capability. All messages to it share one window. */
 struct path {
     struct entry entry;
     struct link by_age, scheduled, batch_pending, ack_pending, ack_pending_late;
     struct timer timer;
     ph_id id;
-    size_t users, bytes; /* deliveries whose origin it is, and their unreported data */
+    size_t users, bytes; /* deliveries with this path as `origin`, and their unACKed bytes */
 
     bool basic; /* the agent's frames lack the flag EXTENDED */
     bool reads_batches;
-    uint8_t priority;                           /* of its probes */
+    uint8_t priority;                           /* priority for probes; see path_note_priority() */
     uint32_t incarnation, previous_incarnation; /* 0: not known */
-    uint64_t incarnation_at;                    /* when the agent last stated it */
+    uint64_t incarnation_at;                    /* when the agent last stated its incarnation */
     bool named;                                 /* frames to the capability need its name */
-    uint64_t batched_at;                        /* the last message */
-    uint64_t asked_at;                          /* whether it unpacks */
-    struct batch batch[2];                      /* messages without and with acknowledgement */
-    struct pending_acks* pending_acks;          /* for the agent */
+    uint64_t batched_at;                        /* time of the last message that could be batched */
+    uint64_t asked_at;     /* when the agent was last asked whether it accepts batches */
+    struct batch batch[2]; /* messages without and with acknowledgement */
+    struct pending_acks* pending_acks; /* ACKs owed to this agent */
 
     struct outage outage;
     struct flow flow;
@@ -132,43 +135,48 @@ struct path {
     struct overflow overflow;
     struct link flight, ready, deliveries;
     size_t delivery_count;
-    uint64_t next_number; /* the first is 1 */
-    unsigned in_flight;   /* in standard frames */
+    uint64_t next_number; /* number for the next frame on this path; starts at 1 */
+    unsigned in_flight;   /* frames in flight; a jumbo frame counts as several */
     uint64_t largest_arrived;
-    uint64_t largest_acked; /* the receiver has told of all frames before it that it has got */
+    uint64_t largest_acked; /* the receiver has ACKed every earlier frame that it got */
+    /* A frame counts as lost once a frame this many numbers later is ACKed. */
     unsigned reordering;
-    unsigned timeouts; /* in a row */
+    unsigned timeouts; /* consecutive RTO expiries */
     uint64_t sent_at, heard_at, watch_at, pinged_at;
     double paced_until;
 
-    struct link retained;   /* answers, by `route.ready` */
-    unsigned long_retained; /* since the agent's last report */
+    struct link retained;   /* retained replies to this agent, linked by route.ready */
+    unsigned long_retained; /* long retained replies sent since the agent's last ACK */
+    /* No new reply to this agent is retained earlier, because one had to be retransmitted. */
     uint64_t retransmits_replies_until;
 
-    struct delivery* retried; /* routers refuse the destination; only this one is repeated */
+    /* The one delivery that is resent while routers refuse the destination. */
+    struct delivery* retried;
     uint64_t retry_wait;
-    uint64_t denied_at; /* since when they say that it does not exist */
-    ph_error code;      /* of their last error, until a report comes */
+    uint64_t denied_at; /* since when routers say that the destination does not exist, or NEVER */
+    ph_error code;      /* latest router error; cleared by an ACK */
     uint64_t code_at;
-    uint64_t absent_at; /* of the first error in the current series */
+    uint64_t absent_at; /* time of the first router error in the current series */
     bool unreachable;
-    bool gone; /* the agent, until a frame of it comes */
-    /* Routers have forgotten it, but it may live: its lease has ended, or its router has failed. */
+    bool gone; /* the agent counts as gone, until a frame arrives from it */
+    /* Routers have forgotten the agent, but it may be alive: its lease ended, or its router
+     * failed. */
     bool lapsed;
     struct departure departure;
     uint64_t gone_since;
-    uint64_t closed_at;    /* it has said that it deregisters, so it has not lapsed; or 0 */
-    uint64_t troubled_at;  /* it last searched for a message here, or was unreachable; or 0 */
+    uint64_t closed_at; /* when the agent announced its deregistration (not a lapse), or 0 */
+    /* When the agent last searched for a message here or was unreachable, or 0. */
+    uint64_t troubled_at;
     struct listed* listed; /* providers, sorted by id */
     size_t listed_count;
     uint64_t listed_at;
     uint64_t fully_listed_at; /* the last `listed_at` whose list was read to its end */
     uint64_t unlisted_at;     /* the last `listed_at` whose list was too long to be read */
-    size_t accepted;          /* requests */
+    size_t accepted;          /* requests that this provider has accepted and not yet replied to */
     struct delivery* ping;
-    struct remote_queue queue;      /* of a provider */
-    struct free_slots free_slots;   /* of a provider */
-    struct pool* pools[STRATEGIES]; /* of a capability; NULL until a request is accepted */
+    struct remote_queue queue;      /* used if the destination is a provider */
+    struct free_slots free_slots;   /* used if the destination is a provider */
+    struct pool* pools[STRATEGIES]; /* capabilities only; NULL until a request is accepted */
 
     struct sender sender;
 };
@@ -182,12 +190,13 @@ static inline void path_set_gone(struct path* path, bool gone, uint64_t now) {
     path->gone = gone;
 }
 
-/* Probes serve all messages of a path, so they have the highest priority since it was last idle. */
+/* Probes serve all messages of a path, so they get the highest priority of any message since the
+ * path was last idle. */
 static inline void path_note_priority(struct path* path, uint8_t priority) {
     path->priority = higher_priority(priority, path->delivery_count != 0 ? path->priority : 0);
 }
 
-/* Whether the messages to a capability may be packed now. */
+/* Whether messages to the capability may be batched now. */
 static inline bool may_batch(const struct path* capability, uint64_t now) {
     return capability->flow.overdue == 0 && now >= capability->flow.alone_until;
 }

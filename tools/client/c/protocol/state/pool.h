@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The state with which queued requests move between the providers of a capability. */
+/* State for moving queued requests between the providers of a capability. */
 #pragma once
 
 #include "protocol/base/containers.h"
 
 enum {
-    QUEUED_MS = 50,     /* providers of release 1.3.0 report a request that has waited this long */
-    QUEUE_TOLD_MS = 80, /* by then any provider has told the caller */
+    QUEUED_MS = 50,     /* providers of release 1.3.0 call a request queued after this wait */
+    QUEUE_TOLD_MS = 80, /* within this time, any provider tells the caller of a queued request */
 };
 
 /* --- caller --- */
@@ -18,34 +18,34 @@ struct remote_queue {
     uint16_t flags;              /* IS_DRAINING and HANDS_OVER */
     bool head_is_for_id;         /* requests to an id may have a queue of their own */
     uint64_t recalls_late_until; /* a request has recently started before its recall arrived */
-    uint64_t head_at;            /* `accepted_at` of the oldest queued request */
-    uint64_t accepted_at;        /* of the newest request */
+    uint64_t head_at;            /* mobility.accepted_at of the oldest queued request */
+    uint64_t accepted_at;        /* mobility.accepted_at of the newest request */
 };
 
 /* The slots that a provider's replies have announced, and that this caller has not used. */
 struct free_slots {
-    struct link link; /* in the pool of the last such reply */
+    struct link link; /* node in free_providers of the pool of the last such reply */
     unsigned count;
-    bool is_announced;     /* by the reply that is being processed */
-    uint64_t announced_at; /* 0: never */
+    bool is_announced;     /* the reply that is being processed announces a slot */
+    uint64_t announced_at; /* time of the last announcement; 0 if none */
 };
 
 enum { STRATEGIES = PH_LEAST_LOADED + 1 };
 
 /* The providers of one capability under one strategy, and the search for a free slot there. */
 struct pool {
-    struct link link;           /* listed while it has requests */
-    struct link requests;       /* accepted standalone ones that may be queued, oldest first */
+    struct link link;           /* node in moves.pools while the pool has requests */
+    struct link requests;       /* accepted standalone requests that may be queued, oldest first */
     struct link last_retries;   /* requests that wait in this caller for a free slot */
     struct link free_providers; /* struct path, by their latest announcement; the newest first */
-    uint64_t backlog_until;     /* a provider has recently reported one of its requests as queued */
-    uint64_t next_at;           /* of the next probe, or the timeout of the current one */
-    uint64_t probe;             /* the id of the current one, or 0 */
+    uint64_t backlog_until;     /* until then, one of its requests counts as recently queued */
+    uint64_t next_at;           /* time of the next probe, or timeout of the current one */
+    uint64_t probe;             /* id of the outstanding probe, or 0 */
     uint64_t probed_at;
     unsigned misses;        /* consecutive probes that found no slot */
     unsigned holder_misses; /* consecutive probes that reached the request's own provider */
     unsigned silent_probes; /* consecutive probes without a response */
-    bool is_idle;           /* it has no request to probe for, so `next_at` ends no pause */
+    bool is_idle;           /* no request needs a probe, so `next_at` is not the end of a pause */
     bool has_hint;
     ph_id hint; /* a provider that probably has a free slot */
 };
@@ -61,7 +61,7 @@ struct recall {
     uint64_t target_until; /* later, the router selects the next provider */
 };
 
-/* A part of each request. */
+/* State for moving a request to another provider, embedded in its delivery. */
 struct mobility {
     struct link in_pool;
     uint64_t accepted_at; /* strictly increasing among the requests at one provider */
@@ -71,12 +71,13 @@ struct mobility {
 
 struct moves {
     struct link pools, recalls;
-    uint64_t pools_at, recalls_at; /* nothing is due before */
-    uint64_t backlog_until;        /* a provider has recently reported a queued request */
-    uint64_t last_retries_until;   /* none waits for a slot beyond this time */
-    size_t searching;              /* pools that are probing */
-    uint64_t uploading_until;      /* a message that the uplink delays is making progress */
-    size_t upload_bytes;           /* of that message */
+    uint64_t pools_at, recalls_at; /* no pool, or no recall, is due earlier */
+    uint64_t backlog_until; /* until then, some request counts as recently queued at a provider */
+    uint64_t last_retries_until; /* no last retry waits for a slot beyond this time */
+    size_t searching;            /* pools that are probing */
+    /* Until then, a message that the uplink delays counts as progressing. */
+    uint64_t uploading_until;
+    size_t upload_bytes; /* size of that delayed message */
 };
 
 static inline void pool_serve_at(struct moves* all, struct pool* pool, uint64_t at) {
@@ -93,46 +94,48 @@ enum { HEALTH_BUCKETS = 64, FAILING_SCORE = 100 };
 
 /* Recent immediate failures of the handlers. */
 struct health {
-    uint8_t score[HEALTH_BUCKETS]; /* by capability: their moving average, up to 255 */
-    /* By capability: until when a failing one takes no moved request, and how many such pauses have
-     * begun since its last success. */
+    uint8_t score[HEALTH_BUCKETS]; /* per capability: moving average of failures, up to 255 */
+    /* Per capability: until when a failing one takes no moved request, and how many such pauses
+     * have begun since its last success. */
     uint64_t paused_until[HEALTH_BUCKETS];
     uint8_t pauses[HEALTH_BUCKETS];
-    unsigned failing;                /* buckets at FAILING_SCORE or above */
-    uint64_t penalty, penalty_until; /* for which the reported load is raised */
+    unsigned failing; /* buckets at FAILING_SCORE or above */
+    /* Duration and end of the period with a raised reported load. */
+    uint64_t penalty, penalty_until;
 };
 
 struct slots {
     size_t count;         /* if the inbox has no `handlers_max`: threads or waiting receive calls */
     struct link occupied; /* jobs that count against ph_set_slots() */
-    bool is_stalled;      /* the program does not use its free slots */
+    bool is_stalled;      /* the application does not use its free slots */
     bool is_drained;      /* the router no longer selects this agent, so callers must not either */
-    bool are_fast;        /* the last handler was */
-    size_t promised;      /* to callers that have probed */
+    bool are_fast;        /* the last handler finished quickly */
+    size_t promised;      /* free slots promised to callers that have probed */
     uint64_t promised_until;
 };
 
 /* The queued requests of all callers. */
 struct backlog {
     size_t jobs;
-    size_t started;  /* since `looked_at` */
-    bool moves_fast; /* so callers are told of queued requests much later */
-    bool needs_look; /* although no job is queued */
+    size_t started;  /* requests started since `looked_at` */
+    bool moves_fast; /* requests start at a high rate, so callers are told of a queue much later */
+    bool needs_look; /* review the callers' queue statuses even if no job is queued */
     bool has_news;   /* a request that a caller knows as the head of its queue has left it */
     uint64_t looked_at, told_at;
-    size_t unconfirmed;   /* recalled jobs whose callers may not know it */
-    uint64_t selected_at; /* by a probe, which a request to this agent's id may follow */
-    uint64_t recalled_at; /* of the last recall that arrived */
+    size_t unconfirmed; /* recalled jobs whose callers may not know it */
+    /* When a probe last selected this agent; a request to its id may follow. */
+    uint64_t selected_at;
+    uint64_t recalled_at; /* when the last recall arrived */
 };
 
 struct queue_timeout {
-    uint64_t limit;    /* of a request's wait for a handler; 0: none */
-    uint64_t sweep_at; /* no request exceeds the limit before */
+    uint64_t limit;    /* longest time that a request may wait for a handler; 0 if unlimited */
+    uint64_t sweep_at; /* no request exceeds the limit earlier */
     struct link held;  /* jobs that a binding has queued behind their conversation */
     /* Requests that have missed their deadlines mostly by waiting, without a long gap. */
     unsigned misses;
     uint64_t missed_at;
-    uint64_t advise_at; /* the log names the option no sooner */
+    uint64_t advise_at; /* earliest time to recommend the queue timeout in the log again */
 };
 
 /* Whether other agents provide a capability whose conversations this agent has. */
@@ -147,9 +150,10 @@ struct successors {
 
 struct handover {
     bool is_active;
-    bool is_serial; /* the program runs the handlers of a conversation one at a time */
+    bool is_serial; /* the application runs the handlers of a conversation one at a time */
     uint64_t begun_at;
-    uint64_t retries_until;   /* of turns that were refused before the providers were listed */
+    /* Wait until then for retries of turns refused before providers were listed. */
+    uint64_t retries_until;
     struct link capabilities; /* struct successors */
     size_t capability_count;
 };

@@ -4,11 +4,11 @@
 
 #include "protocol/state/message.h"
 
-/* The first two stand for one resource in each account of the inbox. */
+/* Limited resources. INBOX_MESSAGES and INBOX_BYTES have one value per account: add its index. */
 enum resource {
     INBOX_MESSAGES,
     INBOX_BYTES = INBOX_MESSAGES + ACCOUNTS,
-    HANDLERS = INBOX_BYTES + ACCOUNTS, /* while they run; in C, only with ph_set_slots() */
+    HANDLERS = INBOX_BYTES + ACCOUNTS, /* running handlers; in C, only with ph_set_slots() */
     TRANSFER_BYTES,
     FEED_LONG_BYTES,
     OUT_OF_ORDER_BYTES,
@@ -21,13 +21,14 @@ enum { REPLY_BYTES_MAX = 256 << 20, STREAM_BYTES_MAX = REPLY_BYTES_MAX / 4 * 3 }
 /* The sums of a tenant's senders, or of all tenants. */
 struct sums {
     size_t held[RESOURCES];
-    unsigned holders[RESOURCES]; /* the members that hold some */
+    unsigned holders[RESOURCES]; /* senders (or tenants) that hold any of the resource */
 };
 
-/* The members whose messages wait, in the order of their turns. */
+/* Tenants or senders whose messages wait, in the order in which they are served. */
 struct round_robin {
     struct link members;
-    /* It goes to the end only before the next turn, behind those that have come meanwhile. */
+    /* The member served last. It moves to the end only before the next turn, behind those that have
+     * joined meanwhile. */
     struct link* served;
 };
 
@@ -37,7 +38,7 @@ struct tenant {
     struct sums sums;
     struct round_robin round_robin[ACCOUNTS];
     struct link in_round[ACCOUNTS];
-    uint64_t hurried_until; /* one of its streams has held up the program */
+    uint64_t hurried_until; /* shorter stall limit until then: a stream held up the application */
     uint64_t no_streams_until;
     char name[PH_TENANT_BYTES]; /* empty: the agents without a tenant */
 };
@@ -50,50 +51,52 @@ enum { LAST_SEEN = 32 };
 struct caller_queue {
     struct link jobs[ACCOUNTS];
     size_t counts[ACCOUNTS];
-    uint64_t sweep_at;    /* for expired ones */
-    uint64_t told_status; /* by the last ACK frame */
+    uint64_t sweep_at;    /* when to next remove expired jobs */
+    uint64_t told_status; /* queue status in the last ACK frame to this caller */
     uint16_t told_flags;
 };
 
-/* A part of each path. */
+/* State of a peer that sends to this agent, embedded in its path. */
 struct sender {
     struct tenant* tenant;
-    struct link unasked; /* for its tenant */
+    struct link unasked; /* node in quotas.unasked while the tenant is unknown */
     size_t held[RESOURCES];
     struct stored_list waiting[ACCOUNTS];
     struct link in_round[ACCOUNTS];
-    uint64_t frame_at;   /* of its last frame */
-    uint64_t slow_until; /* a long message of it has lost its room */
-    /* Its last messages, which no flood of others pushes out. */
+    uint64_t frame_at;   /* arrival time of its last frame */
+    uint64_t slow_until; /* counts as slow until then, because its incomplete message was evicted */
+    /* Duplicate filter for this sender's latest messages, which a flood from others cannot
+     * displace. */
     uint64_t last_seen[LAST_SEEN];
     unsigned seen_count;
 
-    /* As a caller. */
+    /* State of the sender as a caller of this agent. */
     size_t jobs;
     struct link calling;
-    uint64_t selected_at; /* its last probe for a provider or a free slot; 0: none */
+    uint64_t selected_at; /* time of its last probe for a provider or a free slot; 0 if none */
     struct caller_queue queue;
-    bool has_conversation;            /* a named one, with a capability of this agent */
-    struct link awaiting_reply, owed; /* jobs; the second list has those that hold answer bytes */
-    struct link unacked;              /* jobs whose answers may still take the place of a report */
-    uint64_t confirmed_at;            /* its incarnation has reported a ping of this time */
+    bool has_conversation; /* it has a named conversation with a capability of this agent */
+    struct link awaiting_reply, owed; /* lists of jobs; those in `owed` hold REPLY_BYTES */
+    struct link unacked;              /* jobs whose reply may still replace the request's ACK */
+    uint64_t confirmed_at; /* send time of the last ping that its current incarnation ACKed */
     uint64_t no_streams_until;
-    uint64_t
-        authorized_at; /* of its last frame that an access rule against it would have stopped */
-    bool was_called;   /* by this agent, so its pings pass under a reply permission */
+    /* Time of its last frame that an access rule against it would have stopped. */
+    uint64_t authorized_at;
+    bool was_called; /* this agent has called it, so its pings pass under a reply permission */
 };
 
 enum { CALLER_SILENT_MS = 1000 }; /* a caller that waits pings twice in this time */
 
 struct quotas {
     struct sums sums;
-    struct tenant unknown; /* of the senders about which the router was not asked */
+    struct tenant unknown; /* stands in for senders whose tenant is not known yet */
     struct link tenants, unasked;
-    bool contended; /* so the tenants of the senders matter */
+    bool contended; /* senders compete, so their tenants must be looked up */
     uint64_t ask_at;
 };
 
-/* Messages of one sender in the batch that the program has taken. */
+/* One sender's messages in the batch that the application has taken. They still count against its
+ * quota. */
 struct loan {
     struct sender* sender;
     size_t messages, bytes;
@@ -102,32 +105,32 @@ struct loan {
 enum { LOANS_MAX = 32 };
 
 struct account {
-    struct round_robin round_robin; /* of tenants */
-    size_t senders;                 /* whose messages wait */
-    size_t batch;                   /* messages that the program may take at once */
+    struct round_robin round_robin; /* tenants whose messages wait */
+    size_t senders;                 /* number of senders whose messages wait */
+    size_t batch;                   /* messages that the application may take at once */
     size_t last_batch;
-    bool had_more; /* than that */
+    bool had_more; /* messages were left waiting after the last batch */
     uint64_t taken_at;
     struct loan loan[LOANS_MAX];
     unsigned loans;
 };
 
-/* The messages that the program has not done with. */
+/* Incoming messages that the application has not finished with. */
 struct inbox {
     bool serves_id;                 /* a binding has a handler for the messages to the agent's id */
-    size_t messages_max, bytes_max; /* of each account */
-    size_t handlers_max;            /* SIZE_MAX: they are not counted */
-    bool is_polled; /* the program may have seen that a message waits, and then block for it */
+    size_t messages_max, bytes_max; /* limits per account */
+    size_t handlers_max;            /* SIZE_MAX if running handlers are not counted */
+    bool is_polled; /* the application may see that a message waits, and then block to receive it */
     struct account account[ACCOUNTS];
 };
 
-/* The agents whose requests this one has taken. */
+/* The agents whose requests this agent has accepted. */
 struct callers {
     struct link all;
     struct link blocked; /* jobs whose handlers wait for room */
     uint64_t look_at, blocked_look_at;
-    bool has_returned; /* a request */
-    /* A ring of the requests whose answers were given up, since their callers were away. */
+    bool has_returned; /* this agent has returned a request unstarted */
+    /* Ring of the requests whose replies were abandoned because their callers were absent. */
     struct key given_up[GIVEN_UP_MAX];
     unsigned given_up_count;
 };

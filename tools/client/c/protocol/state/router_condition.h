@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Which router is worth a move. The client core and posthaste-gate share this rule. */
+/* Decides from the condition of two routers whether to move. The client core and posthaste-gate
+ * share this rule. */
 #pragma once
 
 #include <stdbool.h>
@@ -9,7 +10,7 @@
 /* The first three are the values of TLV 49. */
 enum condition { WELL, NO_MOVES, CUT_OFF, CONDITION_UNKNOWN, SHUTTING_DOWN, UNRESPONSIVE };
 
-/* `value`: of TLV 49, or NULL if the frame has none. */
+/* `value` points to the value of TLV 49. If it is NULL, the result is `otherwise`. */
 static inline enum condition condition_from_tlv(const uint8_t* value, enum condition otherwise) {
     if (!value) {
         return otherwise;
@@ -30,7 +31,7 @@ static inline bool condition_takes_agents(enum condition condition) {
     return condition != SHUTTING_DOWN && condition != UNRESPONSIVE;
 }
 
-/* Whether the users of such a router look for another one. */
+/* Whether the agents of a router in this condition look for another router. */
 static inline bool condition_needs_failover(enum condition own) {
     return own == CUT_OFF || !condition_takes_agents(own);
 }

@@ -20,10 +20,11 @@ struct completions {
 /* The requests, queued or running, that were given up since the last report. */
 struct abandonments {
     uint32_t expired, cancelled;
-    uint32_t rejected; /* by the queue timeout */
+    uint32_t rejected; /* requests that exceeded the queue timeout */
 };
 
-/* It exists while the offer has open requests or unreported counts, even after a withdrawal. */
+/* Counters of one offer. They exist while it has open requests or unreported counts, even after it
+ * is withdrawn. */
 struct offer_stats {
     struct link link;
     struct request_gauges gauges, reported;
@@ -33,25 +34,25 @@ struct offer_stats {
     char name[];
 };
 
-/* A part of each job. */
+/* How a request is counted in the statistics, embedded in its job. */
 struct job_count {
     struct offer_stats* offer; /* NULL: the job is not counted, or no longer */
     uint64_t started_at; /* once `is_completed`: the end of the duration that is counted so far */
     uint32_t seen_for;   /* in us after `started_at`: when its handler was last seen to run */
     bool is_running;
     bool is_expired, is_cancelled; /* whichever came first */
-    bool is_completed;             /* although its handler may still run */
+    bool is_completed;             /* counted as completed, although its handler may still run */
 };
 
 struct stats {
     struct link offers;
     size_t offer_count;
-    struct cached_offer* cache; /* by capability id; may be NULL */
+    struct cached_offer* cache; /* maps capability ids to offers; may be NULL */
     size_t jobless;             /* queued requests of basic callers, which have no job yet */
     uint32_t token;             /* 0: the router accepts no reports */
-    uint64_t sequence;          /* of the newest report */
+    uint64_t sequence;          /* sequence number of the newest report */
     struct link unacknowledged; /* reports, oldest first */
-    uint64_t ack_at;            /* 0: not scheduled */
+    uint64_t ack_at;            /* when the next report is due; 0 if not scheduled */
     uint64_t sent_at, backoff;
     uint64_t closing_since; /* 0: the agent is not waiting for the ACK of its final report */
 };
