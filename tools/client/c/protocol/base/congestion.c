@@ -2,20 +2,23 @@
 #include "protocol/base/congestion.h"
 
 enum {
-    SAMPLES = 4,      /* the least of so many tells a queue from a late thread */
-    SLOW_ROUNDS = 16, /* without kFastIncrease after heavy loss: the buffer is small */
+    SAMPLES = 4,      /* the minimum of this many RTT samples tells a queue from a late thread */
+    SLOW_ROUNDS = 16, /* RTTs without kFastIncrease after heavy loss, which shows a small buffer */
 };
 
-static const uint64_t kFirstTimeout = 100 * MS; /* while no round trip is known */
-/* A longer one comes from an outage, which the estimate of an idle path would never forget. */
+static const uint64_t kFirstTimeout = 100 * MS; /* RTO before the first RTT sample */
+/* Limit on the RTO. A longer estimate comes from an outage, and an idle path would never forget
+ * it. */
 static const uint64_t kEstimateMax = 1500 * MS;
-static const double kAckSlack = 10 * MS;  /* a report may wait 5 ms, and its timer may be late */
-static const double kBasicWait = 50 * MS; /* for the answer of an agent that reports nothing */
-static const double kOutage = 100 * MS;   /* a longer estimate ends with a far shorter sample */
+static const double kAckSlack = 10 * MS; /* an ACK may be delayed 5 ms, and its timer may be late */
+/* Minimum wait for the reply of a basic agent, which may send no ACK. */
+static const double kBasicWait = 50 * MS;
+/* A smoothed RTT above this is discarded when a far shorter sample arrives. */
+static const double kOutage = 100 * MS;
 static const double kQueueMin = 1 * MS;
 static const double kDecrease = 0.7;      /* as in CUBIC (RFC 9438) */
-static const double kIncrease = 0.5;      /* frames in a round trip; as Reno (RFC 9438, 4.3) */
-static const double kFastIncrease = 0.25; /* of the window in a round trip, without a queue */
+static const double kIncrease = 0.5;      /* frames per RTT; as Reno (RFC 9438, 4.3) */
+static const double kFastIncrease = 0.25; /* fraction of the window per RTT, without a queue */
 static const double kLossWeight = 8;      /* kFastIncrease is used up at a loss of 2.5 % */
 
 void trip_sample(struct rtt_estimator* trip, double time, double delay) {
@@ -101,13 +104,14 @@ void window_lost(struct window* window,
                  uint64_t next_number,
                  const struct rtt_estimator* trip) {
     if (number < window->recovery_end) {
-        return; /* it was sent before the last decrease */
+        return; /* the frame was sent before the last decrease */
     }
     if (++window->lost >= 3 && window->lost > window->size / 10) {
         decrease(window, kDecrease, next_number);
         window->slow_rounds = SLOW_ROUNDS;
-    } else if (trip->queued) { /* by no more than is needed to empty the queue */
-        const double share = trip->least / trip->recent; /* over 1: the least is a new one */
+    } else if (trip->queued) { /* shrink by no more than is needed to empty the queue */
+        /* Above 1 if `least` is newer than `recent`. */
+        const double share = trip->least / trip->recent;
         decrease(window, share <= 1 ? larger(kDecrease, share) : kDecrease, next_number);
     }
 }

@@ -1,51 +1,55 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The round trip to a destination, and how many frames may be on their way there. */
+/* RTT estimation and the congestion window for one destination. */
 #pragma once
 
 #include "frames/frame.h"
 
 enum { WINDOW_FIRST = 32, WINDOW_MIN = 4, WINDOW_MAX = 16384 }; /* frames */
 
-enum { TIMEOUT_MIN = 20000 }; /* microseconds; a busy receiver is often this late */
+enum { TIMEOUT_MIN = 20000 }; /* minimum RTO in microseconds; a busy receiver is often this late */
 
 /* The estimates of RFC 9002, section 5, in microseconds. All zero: not measured yet. */
 struct rtt_estimator {
     double latest, least, smoothed, variation;
-    double recent; /* the least of the last samples */
+    double recent; /* minimum of the last complete block of samples */
+    /* Minimum of the current block, which has `count` samples so far. */
     double block;
     double late;      /* a sample that waits for another one to confirm it; 0: none */
-    uint64_t late_at; /* when it was taken */
+    uint64_t late_at; /* when `late` was sampled */
     unsigned count;
-    bool basic;  /* the last answer was */
-    bool queued; /* frames wait in a queue on the way */
+    bool basic;  /* the last reply came from a basic client */
+    bool queued; /* the RTT shows that frames wait in a queue on the path */
 };
 
-/* `delay`: how long the report has waited at the receiver. */
+/* Adds the RTT sample `time`. `delay` is how long the receiver held back the ACK. */
 void trip_sample(struct rtt_estimator* trip, double time, double delay);
-/* Takes a sample beyond the timeout. An outage gives such samples too, since routers hold frames.
- * So the estimate follows only if a frame that leaves after the first of them is late as well. */
+/* Adds a sample that exceeds the RTO. An outage gives such samples too, since routers hold frames.
+ * So the estimate follows only if a frame sent after the first such sample is late as well. */
 void trip_sample_late(struct rtt_estimator* trip, double time, uint64_t now);
-/* The time without a report until a frame is repeated (RFC 9002, 6.2.1). */
+/* The RTO: time without an ACK until a frame is retransmitted (RFC 9002, 6.2.1). `to_router` is the
+ * RTT to the router. */
 uint64_t trip_timeout(const struct rtt_estimator* trip, uint64_t to_router);
 /* The age at which a frame is lost if a later one has arrived (RFC 9002, 6.1.2). */
 uint64_t trip_loss_delay(const struct rtt_estimator* trip);
 
-/* Loss means congestion if there is a queue, or if it is heavy. Then the window behaves like
- * Reno's, and shares a link with TCP. Without a queue it grows fast, so that a little loss on a
- * long path does not keep it small. */
+/* Congestion window, in frames. Loss means congestion if there is a queue, or if it is heavy. Then
+ * the window behaves like Reno's, and shares a link with TCP. Without a queue it grows fast, so
+ * that a little loss on a long path does not keep it small. */
 struct window {
     double size;
     bool slow_start;
-    bool limited, was_limited;        /* frames have waited for it, in this round trip */
-    uint64_t round_end, recovery_end; /* numbers of frames */
-    unsigned arrived, lost;           /* in this round trip */
-    unsigned slow_rounds;             /* round trips */
+    /* Frames waited for the window in this RTT, or in the previous one. */
+    bool limited, was_limited;
+    uint64_t round_end, recovery_end; /* frame numbers that end this RTT, and the loss recovery */
+    unsigned arrived, lost;           /* frames in this RTT */
+    unsigned slow_rounds;             /* RTTs for which the window still grows slowly */
 };
 
-/* After a loss on a short path, at most so many long frames are on their way for a while. */
+/* Temporary limit on the long frames in flight after a loss on a short path, where a socket buffer
+ * may have overflowed. */
 struct overflow {
     unsigned frames;
-    uint64_t from; /* the number of the first frame whose loss lowers it further */
+    uint64_t from; /* number of the first frame whose loss lowers the limit further */
     uint64_t until;
 };
 
@@ -57,7 +61,7 @@ void window_lost(struct window* window,
                  uint64_t number,
                  uint64_t next_number,
                  const struct rtt_estimator* trip);
-/* What was known of the path may hold no longer. */
+/* Returns to slow start with at most `size` frames, because the path may have changed. */
 void window_restart(struct window* window, double size);
 
 static inline double larger(double a, double b) {

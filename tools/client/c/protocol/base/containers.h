@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Lists, hash tables and timers whose members are parts of other structures. */
+/* Intrusive lists, hash tables and timers: their nodes are embedded in other structures. */
 #pragma once
 
 #include <assert.h>
@@ -9,7 +9,7 @@
 #define CONTAINER_OF(pointer, type, member) \
     ((type*)(void*)((char*)(pointer)-offsetof(type, member)))
 
-/* A member of a ring, or its head. All zero: a member that is in no list. */
+/* A node or the head of a circular list. All zero: a node that is in no list. */
 struct link {
     struct link *next, *previous;
 };
@@ -34,7 +34,7 @@ static inline void list_remove(struct link* link) {
     }
 }
 
-/* Both of these take the member out of the list that it is in. */
+/* list_prepend() and list_append() first remove the node from any list that it is in. */
 static inline void list_prepend(struct link* head, struct link* link) {
     list_remove(link);
     *link = (struct link){head->next, head};
@@ -47,7 +47,7 @@ static inline void list_append(struct link* head, struct link* link) {
     list_prepend(head->previous, link);
 }
 
-/* NULL: the list is empty. */
+/* Removes and returns the first node. NULL if the list is empty. */
 static inline struct link* list_take(struct link* head) {
     struct link* const first = head->next;
     if (first == head) {
@@ -59,7 +59,7 @@ static inline struct link* list_take(struct link* head) {
     return first;
 }
 
-/* Moves all members of `more` to the end. */
+/* Moves all nodes of `more` to the end of `head`. */
 static inline void list_append_all(struct link* head, struct link* more) {
     for (struct link* at; (at = list_take(more)) != NULL;) {
         list_append(head, at);
@@ -71,10 +71,10 @@ struct entry {
     uint64_t hash;
 };
 
-/* All zero: empty. It grows if there is memory; else its chains get longer. */
+/* Chained hash table. All zero: empty. If there is no memory to grow, its chains get longer. */
 struct table {
     struct entry** buckets;
-    struct entry* only; /* while there are no buckets */
+    struct entry* only; /* the single chain while `buckets` is NULL */
     unsigned bits;
     size_t count;
 };
@@ -91,7 +91,8 @@ static inline uint64_t hash_add(uint64_t hash, uint64_t value) {
     return (hash ^ hash >> 32) * UINT64_C(0xd6e8feb86659fd93);
 }
 
-/* For tables by tickets or message ids. Their hash is one to one, so nothing else is compared. */
+/* For tables keyed by ticket or message id. The hash is one to one, so no key comparison is
+ * needed. */
 static inline void table_add_number(struct table* table, struct entry* entry, uint64_t number) {
     table_add(table, entry, hash_add(0, number));
 }
@@ -100,28 +101,28 @@ static inline struct entry* table_find_number(const struct table* table, uint64_
     return table_find(table, hash_add(0, number), NULL);
 }
 
-/* It only moves forward in the queue. If it fires too early, its owner sets it again. So a time
- * that moves back with each frame costs nothing. */
+/* timer_set() only moves a timer to an earlier time. If it fires too early, its owner sets it
+ * again. So a deadline that each frame postpones costs nothing. */
 struct timer {
-    uint64_t at;         /* NEVER: it is not set */
-    size_t index;        /* in the heap */
-    struct link in_line; /* instead of that */
-    bool of_path;        /* else of a delivery */
+    uint64_t at;         /* expiry time; NEVER if not set */
+    size_t index;        /* position in timers.heap */
+    struct link in_line; /* node in timers.line, if the timer is not in the heap */
+    bool of_path;        /* the owner is a path, not a delivery */
 };
 
-/* Most timers are the deadlines of messages, and each is later than the one before. These stand in
- * a line, which costs no search. The others are in a heap. */
+/* Most timers are message deadlines, each later than the one before. These are appended to the
+ * sorted list `line`, which costs no search. The others are in a heap. */
 struct timers {
     struct link line; /* needs list_clear() */
     struct timer** heap;
     size_t count, members, size;
 };
 
-/* Reserves its place. False: no memory. */
+/* Reserves heap space for the timer, so that timer_set() cannot fail. False: no memory. */
 bool timer_open(struct timers* timers, struct timer* timer);
 void timer_close(struct timers* timers, struct timer* timer);
 void timer_set(struct timers* timers, struct timer* timer, uint64_t at);
-/* One that has fired, or NULL. */
+/* Unsets and returns the earliest expired timer, or NULL. */
 struct timer* timers_take(struct timers* timers, uint64_t now);
 
 uint64_t timers_first_at(const struct timers* timers);

@@ -53,7 +53,7 @@ ph_id identity_key_id(const ph_crypto* crypto, const uint8_t* public_key) {
     return made ? as_key_id(fingerprint) : (ph_id){0};
 }
 
-/* Tells the program why the identity cannot be used. Returns false. */
+/* Tells the application why the identity cannot be used. Returns false. */
 static bool fail(const struct identity* identity, const char* cause) {
     identity_notify(identity, PH_IDENTITY, "%s", cause);
     return false;
@@ -90,7 +90,8 @@ bool identity_resolve_id(const struct identity* identity, ph_id* id) {
     return true;
 }
 
-/* False: the host has none now, and the previous secret stays. */
+/* Fetches the tenant secret from the host. False: it has none now, and the previous secret
+ * stays. */
 static bool renew_secret(struct identity* identity) {
     char secret[PH_SECRET_MAX];
     const size_t bytes = identity->host.secret(identity->host.context, secret);
@@ -130,7 +131,7 @@ void identity_close(struct identity* identity) {
 
 /* --- cookies and proofs --- */
 
-/* Writes the first bytes of an HMAC-SHA-256. */
+/* Writes the first `length` bytes of an HMAC-SHA-256. */
 static bool write_hmac(const ph_crypto* crypto,
                        uint8_t* to,
                        size_t length,
@@ -199,7 +200,8 @@ static uint8_t* write_tlv(uint8_t* at, uint8_t type, const uint8_t* value, uint8
     return write_bytes(at + 2, value, bytes);
 }
 
-/* This and the signature are left out if the host fails; the router then says what is missing. */
+/* The token, like the signature, is left out if the host's cryptography fails. The router then says
+ * what is missing. */
 static uint8_t* write_token(struct identity* identity,
                             uint8_t* at,
                             const uint8_t* covered,

@@ -9,9 +9,11 @@ enum {
     COOKIE_BYTES = 24,
     SESSION_KEY_BYTES = PH_TAG_KEY_BYTES,
     TAG_BYTES = PH_TAG_BYTES,
-    TAG_ROOM = 16,     /* bytes that a tag adds to a header */
-    PROOF_ROOM = 186,  /* in a register: the TLVs of both keys, cookie, token and signature */
-    REASON_ROOM = 160, /* an answer is never longer than its request: for the reason of a refusal */
+    TAG_ROOM = 16, /* bytes that a tag adds to a header */
+    /* Bytes in a register for the TLVs of both keys, cookie, token and signature. */
+    PROOF_ROOM = 186,
+    /* Bytes for a refusal's reason, since no response is longer than its request. */
+    REASON_ROOM = 160,
     REQUEST_TLVS_MAX = DATAGRAM_SMALL - HEADER - PROOF_ROOM - REASON_ROOM,
 };
 
@@ -29,7 +31,7 @@ struct identity {
     char secret[PH_SECRET_MAX];
     size_t secret_bytes;
     uint8_t cookie[COOKIE_BYTES];
-    struct session offered; /* by the cookie; valid once a register with it is acknowledged */
+    struct session offered; /* derived from the cookie; valid once its register is acknowledged */
     struct session session;
 };
 
@@ -37,7 +39,7 @@ static inline bool has_key(const struct identity* identity) {
     return identity->host.key != NULL;
 }
 
-/* Whether the present request has got a cookie. */
+/* Whether the router has sent a cookie for the current request. */
 static inline bool has_cookie(const struct identity* identity) {
     return identity->offered.tags != TAG_NOTHING;
 }
@@ -50,18 +52,20 @@ static inline size_t tag_room(const struct identity* identity, uint8_t type) {
     return tagged ? TAG_ROOM : 0;
 }
 
-/* The nil id: the table cannot compute it. */
+/* Derives the key id from a public key. Returns the nil id if `crypto` cannot compute it. */
 ph_id identity_key_id(const ph_crypto* crypto, const uint8_t* public_key);
-/* Replaces a nil id by that of the key, or else by a random one. False: the id cannot be used, and
- * the program is told. */
+/* Replaces a nil id by the key id or, without a key, by a random id. False: the id cannot be used,
+ * and the application is told. */
 bool identity_resolve_id(const struct identity* identity, ph_id* id);
-/* Settles the id too. False: failed, and the program is told. identity_close() must follow. */
+/* Also resolves `id`. False: failed, and the application is told. identity_close() must follow in
+ * either case. */
 bool identity_open(struct identity* identity, const ph_host* host, ph_id* id);
 void identity_close(struct identity* identity);
 void identity_notify(const struct identity* identity, ph_error what, const char* format, ...)
     __attribute__((format(printf, 3, 4)));
 bool identity_random(const struct identity* identity, void* to, size_t bytes);
-/* False: the frame is malformed, or the agent has no key. Nothing has changed then. */
+/* Stores a router's cookie and derives the offered session key. False: the frame is malformed, or
+ * the agent has no key. Nothing has changed then. */
 bool identity_take_cookie(struct identity* identity, const ph_id* agent, const struct frame* frame);
 /* Writes the payload of a register or deregister with the key added, and with the proofs if it has
  * a cookie. Returns the length. */

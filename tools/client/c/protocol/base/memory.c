@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Memory for the data of messages. malloc() gives what a burst has used back to the kernel, and the
- * page faults of the next one cost more than all its copies. So the process keeps some pieces. */
+/* Memory for message data. malloc() returns what a burst has used to the kernel, and the page
+ * faults of the next burst cost more than all its copies. So the process caches some freed
+ * pieces. */
 #include "protocol/base/memory.h"
 
 #include <stdatomic.h>
@@ -52,11 +53,13 @@ static void piece_delete(void* piece) {
 
 enum { STEP = 512, STEP_FIRST = 3, STEPS = 20, SHELVED_MAX = 6 << 20 };
 
-/* A thread that finds it busy uses malloc(). So nobody waits, not even the child of a fork(). */
+/* Free lists by size. A thread that finds them busy uses malloc(), so nobody waits, not even the
+ * child of a fork(). */
 static struct {
     atomic_flag busy;
     size_t bytes;
-    void* first[STEPS]; /* of at least so many steps; each begins with the address of the next */
+    /* First[n] lists pieces of at least n * STEP bytes, linked by their first word. */
+    void* first[STEPS];
 } shelf = {.busy = ATOMIC_FLAG_INIT};
 
 static bool enter_shelf(void) {
@@ -80,7 +83,8 @@ static void* unshelve(size_t steps) {
     return piece;
 }
 
-/* Returns the piece if there is no room for it. */
+/* Puts a piece on its free list and returns NULL. Returns the piece if the shelf is full or
+ * busy. */
 static void* shelve(void* piece, size_t steps) {
     if (enter_shelf()) {
         if (shelf.bytes < SHELVED_MAX) {
@@ -122,7 +126,7 @@ size_t memory_size(const void* piece) {
     return piece_size(piece) + 3 * sizeof(struct head);
 }
 
-/* The oldest one gives way. */
+/* A large piece becomes the first spare, and the oldest spare is freed if there is no room. */
 void memory_return(void* piece) {
     const size_t size = piece_size(piece);
     if (fits_shelf(size / STEP)) {

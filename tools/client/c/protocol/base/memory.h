@@ -6,11 +6,12 @@
 
 void* memory_take(size_t bytes);
 void memory_return(void* piece);
-/* What a piece really takes, with the heads before it. */
+/* The bytes that a piece really occupies, including allocation headers. */
 size_t memory_size(const void* piece);
-/* Zeros that are read at random. Huge pages spare the processor a search for each. For free(). */
+/* Zeroed memory for a table with random access, in huge pages where possible to avoid TLB misses.
+ * Release it with free(). */
 void* memory_for_table(size_t bytes);
-/* Frees the pieces that are kept. */
+/* Frees all cached pieces. */
 void memory_release(void);
 
 /* GCC takes a function that only prefetches for one without effect, and removes its calls. The

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Timers in a line and in a binary heap. */
+/* Timers in a sorted list and in a binary heap. */
 #include <stdlib.h>
 
 #include "protocol/base/containers.h"
@@ -25,7 +25,7 @@ static void place(struct timers* timers, struct timer* timer, size_t index) {
     timer->index = index;
 }
 
-/* Puts a timer into the free place at `index`, or where it belongs from there. */
+/* Puts a timer into the heap's hole at `index`, and sifts it up or down from there. */
 static void sift(struct timers* timers, struct timer* timer, size_t index) {
     struct timer** const heap = timers->heap;
     for (; index != 0 && heap[(index - 1) / 2]->at > timer->at; index = (index - 1) / 2) {
@@ -79,7 +79,7 @@ void timer_set(struct timers* timers, struct timer* timer, uint64_t at) {
     }
 }
 
-/* NULL: none is set. */
+/* The earliest timer, or NULL if none is set. */
 static struct timer* first_of(const struct timers* timers) {
     struct timer* const front = list_is_empty(&timers->line) ? NULL : in_line(timers->line.next);
     return timers->count != 0 && (front == NULL || timers->heap[0]->at < front->at)
