@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The events that wait for the program. */
+/* The queue of events for the application. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"

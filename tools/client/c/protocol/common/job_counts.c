@@ -94,7 +94,7 @@ void count_end(struct job* job, bool failed, uint64_t now) {
     count_discard(job, now);
 }
 
-/* The program may still skip a request of its current batch. */
+/* The application may still skip a request of its current batch. */
 static bool is_in_current_batch(const ph_core* core, const struct job* job) {
     const struct account* const inbox = &core->inbox.account[job->account];
     return inbox->loans != 0 && job->count.started_at == inbox->taken_at;
@@ -114,7 +114,7 @@ void count_unwanted(const ph_core* core, struct job* job) {
     if (has_handler(core, job)) {
         const uint64_t running_for = core->now - min_u64(core->now, job->count.started_at);
         job->count.seen_for = (uint32_t)min_u64(running_for, UINT32_MAX);
-    } else { /* nothing tells when a C program frees a request without a reply */
+    } else { /* nothing tells when a C application frees a request without a reply */
         count_end(job, false, is_first ? core->now : job->count.started_at + job->count.seen_for);
     }
 }

@@ -2,12 +2,13 @@
 /* Tracks how far each accepted request is, and what its caller is told of the queue. */
 #include "protocol/common/common.h"
 
-/* A request is reported as queued after this wait. A free slot takes it sooner. */
+/* The queue status names a request after this wait. A free slot takes it sooner. */
 static const uint64_t kQueued = 1 * MS;
 static const uint64_t kFastQueue = 1000 * MS;   /* replaces kQueued in a queue that moves fast */
-static const uint64_t kMissesLast = 60000 * MS; /* a longer gap restarts their count */
+static const uint64_t kMissesLast = 60000 * MS; /* a longer gap resets queue_timeout.misses */
 
-/* Only a wait of half its time counts, since a queue timeout does not help a slow handler. */
+/* Counts a missed deadline only if the request was queued for over half its time, since a queue
+ * timeout does not help a slow handler. */
 static void note_missed_deadline(ph_core* core, const struct job* job) {
     struct queue_timeout* const state = &core->queue_timeout;
     if (job->stage == JOB_QUEUED ||
@@ -58,7 +59,8 @@ const struct job* queue_head(const struct sender* caller, unsigned account) {
     return list_is_empty(jobs) ? NULL : CONTAINER_OF(jobs->next, struct job, in_stage);
 }
 
-/* The starts since the last look count too, since a burst is reported before the next one. */
+/* Whether requests start at 1,000 per second or more. Starts since the last review count too, since
+ * the ACKs of a burst leave before the next review. */
 static bool is_fast_queue(const struct backlog* all, uint64_t now) {
     return (all->moves_fast && now < all->looked_at + QUEUED_MS * MS) ||
            (all->started > 1 && all->started * MS >= now - all->looked_at);

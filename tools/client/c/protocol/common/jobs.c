@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The requests that this agent has taken, until their callers have the answers. */
+/* Tracks each accepted request as a job, until its caller has the reply. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
 
 enum {
-    AHEAD_BYTES_MAX = 8 << 20, /* of a job that runs ahead of its caller */
+    AHEAD_BYTES_MAX = 8 << 20, /* reply bytes that a job may buffer ahead of its caller */
     TIDY_FIRST = 1024,
-    JOBS_MAX = 800000, /* then the oldest are forgotten: the program does not answer them */
+    /* The oldest jobs are forgotten to stay below this; they get no reply anyway. */
+    JOBS_MAX = 800000,
 };
 
 void reply_bytes_take(ph_core* core, struct sender* caller, struct job* job, size_t weight) {
@@ -39,8 +40,8 @@ void job_drop_collected(ph_core* core, struct job* job) {
     }
 }
 
-/* Beyond its caller's share, a stream goes on part by part. Joined parts leave only at the end, so
- * the oldest of these answers must go on, and so must one that holds up other callers. */
+/* Beyond its caller's quota, a stream goes on one part at a time. Concatenated parts leave only at
+ * the end, so the oldest such reply must go on, and so must one that holds up other callers. */
 bool job_has_room(ph_core* core, const struct job* job) {
     if (job->caller != NULL && !job->takes_parts &&
         (job->runs_ahead || job->caller->owed.next == &job->owed)) {
@@ -101,8 +102,8 @@ void job_cancel(ph_core* core, struct job* job) {
     }
 }
 
-/* A basic caller's job has no deadline. If it only carries the priority, it may go: a later answer
- * is still sent, with normal priority. */
+/* A basic caller's job has no deadline. If it only carries the priority, it may be forgotten: a
+ * later reply is still sent, with normal priority. */
 static bool is_dispensable(const ph_core* core, const struct job* job, uint64_t now) {
     return !core->for_binding && !job->extended && job->collected == NULL &&
            now >= job->came_at + IDLE_TIMEOUT_MS * MS;
@@ -113,8 +114,8 @@ bool job_is_dropped(const ph_core* core, const struct job* job) {
            atomic_load(&job->holders) == 1 && !job->is_held;
 }
 
-/* A job that the program still has is kept, so that a late answer is dropped. So is a recalled one,
- * for as long as its caller may ask again. */
+/* Forgets finished jobs. A job that the application still has is kept, so that a late reply is
+ * dropped. So is a recalled one, for as long as its caller may ask again. */
 static void tidy(ph_core* core, uint64_t now) {
     struct arrivals* const all = &core->arrivals;
     for (struct link *at = all->jobs_by_age.next, *next; at != &all->jobs_by_age; at = next) {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The messages that the program gets. */
+/* Allocation and accessors of the messages that the application receives. */
 #include <stdlib.h>
 
 #include "protocol/base/memory.h"

@@ -28,7 +28,7 @@ bool output_frame(ph_core* core, const struct frame* frame) {
     output->used += bytes;
     write_header(frame, &core->id, header, at);
     uint8_t* tlvs = at + HEADER;
-    if (tag != 0) { /* ph_core_output() fills it in */
+    if (tag != 0) { /* ph_core_output() fills in the tag */
         tlvs = begin_tlv(tlvs, TLV_TAG, TAG_BYTES) + TAG_BYTES;
     }
     write_bytes(tlvs, frame->tlvs, frame->tlv_bytes);
@@ -48,8 +48,9 @@ size_t ph_core_output(ph_core* core, const uint8_t** datagram) {
     }
     uint8_t* const next = out->bytes + out->taken;
     const size_t length = datagram_length(next);
-    next[6] &= (uint8_t)~SHARED; /* it may have been put back */
-    /* Every ack renews or ends the router's agreement, so each request repeats the offer. */
+    next[6] &= (uint8_t)~SHARED; /* output_put_back() may have left this bit set */
+    /* Every `ack` frame renews or ends the router's agreement to shared datagrams, so each request
+     * offers them again. */
     if (out->offers_sharing &&
         (next[3] == TYPE_REGISTER || next[3] == TYPE_HEARTBEAT || next[3] == TYPE_STATS_REPORT)) {
         const bool accepts = out->accepts_padding && next[3] != TYPE_REGISTER;

@@ -5,23 +5,27 @@
 #include "protocol/common/common.h"
 
 enum {
-    LOSING_FLOWS = 3,      /* that start the pacer; fewer are left to their own windows */
-    EVIDENCE = 8,          /* lost frames, below which their fraction means little */
-    ROUND_FRAMES_MAX = 16, /* frames */
+    LOSING_FLOWS = 3, /* flows with losses that start the pacer; fewer rely on their own windows */
+    EVIDENCE = 8,     /* with fewer lost frames than this, the loss rate means little */
+    ROUND_FRAMES_MAX = 16, /* frames in one flow's turn */
+    /* Frames without loss or queueing after which a flow leaves, so that slow peers do not hold
+     * back a fast one. */
     CLEAN_TO_LEAVE = 32,
     DEPARTURES_MAX = 6,
     SMALL_WINDOW = 3,
 };
 
-static const uint64_t kLingers = 1000 * MS;     /* after the last wait for a turn */
-static const uint64_t kMembership = 30000 * MS; /* after a flow's last loss */
-static const uint64_t kSeriesGap = 200 * MS;    /* plus four RTTs */
+/* The pacer stays active this long after a flow waited. */
+static const uint64_t kLingers = 1000 * MS;
+static const uint64_t kMembership = 30000 * MS; /* a flow is paced this long after its last loss */
+/* This plus four RTTs without loss ends a series of losses. */
+static const uint64_t kSeriesGap = 200 * MS;
 static const double kAckDelay = 1 * MS;
-static const double kCredit = 1 * MS; /* of frames that may leave at once */
+static const double kCredit = 1 * MS; /* unused sending time that may be spent in one burst */
 static const double kWindowMin = 1.0 / 16, kPauseMax = 250 * MS;
 static const double kDecrease = 0.7, kIncrease = 0.5; /* as for a single flow */
 static const double kFastIncrease = 0.25;
-static const double kLossy = 0.2; /* without a queue, less loss is taken for random */
+static const double kLossy = 0.2; /* without a queue, a lower loss rate counts as random loss */
 
 static double smaller(double a, double b) {
     return a < b ? a : b;
@@ -98,7 +102,7 @@ void pacer_sample(ph_core* core, struct paced_flow* flow, double rtt, double lea
     }
     const bool is_queued = rtt > least + larger(MS, least / 8);
     flow->clean = is_queued ? 0 : flow->clean;
-    rtt = smaller(rtt, least + 300 * MS); /* more comes from a paused peer */
+    rtt = smaller(rtt, least + 300 * MS); /* a longer RTT comes from a paused peer */
     pacer->rtt += (rtt - pacer->rtt) / (pacer->rtt > 0 ? 4 : 1);
     pacer->queued += (is_queued - pacer->queued) / (pacer->window < 3 ? 2 : 4);
 }
@@ -119,7 +123,7 @@ static void grow(struct pacer* pacer, double delivered) {
     }
 }
 
-/* A flow without losses tries its own window again. It returns with its next loss, unless it has
+/* A flow without losses goes back to its own window. It rejoins with its next loss, unless it has
  * become much faster than the pacer, and so cannot be on the same link. */
 static void release_if_clean(ph_core* core, struct paced_flow* flow) {
     struct pacer* const pacer = &core->pacer;

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Divides each limit among the tenants that use it, and a tenant's share among its senders. Anybody
- * may take all but the last sixteenth. That is kept for those below their share, so whoever holds
- * most waits first. */
+/* Divides each limit among the tenants that use it, and a tenant's quota among its senders. Anybody
+ * may take all but the last sixteenth. That is reserved for senders below their quota, so whoever
+ * holds most waits first. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
 
 enum {
     RESERVE = 16,
-    /* This part of its share is open to a sender even beyond the limit. Others may have filled that
+    /* A sender may use 1/FLOOR of its quota even beyond the limit. Others may have filled the limit
      * with messages that are acknowledged, and so cannot be dropped. */
     FLOOR = 64,
 };
@@ -91,8 +91,8 @@ bool quota_has_room(
     const size_t tenants = all->holders[kind] + (tenant->held[kind] == 0 ? 1 : 0);
     const size_t quota = mark / tenants / (tenant->holders[kind] + (held == 0 ? 1 : 0));
     const size_t tenant_quota = (limit - limit / RESERVE / 2) / tenants;
-    /* Long messages that were admitted together may have overfilled it. That must not shut out
-     * another tenant, or the only other sender. */
+    /* Fragmented messages that were admitted together may have exceeded the limit. That must not
+     * shut out another tenant, or the only other sender. */
     const bool is_bystander = tenants > 1 ? tenant->held[kind] < limit / RESERVE / tenants
                                           : held == 0 && tenant->holders[kind] == 1;
     return ((is_bystander ? total / 2 : total) < limit && held < quota &&
@@ -106,7 +106,7 @@ bool quota_exceeds(const struct sender* one, const struct sender* other, unsigne
                : one->held[kind] >= other->held[kind] + by;
 }
 
-/* NULL: no memory. */
+/* Finds or creates the tenant with this name. NULL: no memory. */
 static struct tenant* tenant_get(struct quotas* all, const char* name, size_t bytes) {
     for (struct link* at = all->tenants.next; at != &all->tenants; at = at->next) {
         struct tenant* const tenant = CONTAINER_OF(at, struct tenant, link);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Tells the program of the end of each message for which it has asked that. */
+/* Receipts tell the application the outcome of each one-way message for which it asked for one. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"

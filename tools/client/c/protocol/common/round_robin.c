@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The messages that wait for the program. Tenants take turns, and so do the senders of a tenant.
- * The program takes them in batches that last it under a millisecond, so a backlog stays here. */
+/* The inbox: messages that wait for the application. Tenants are served round robin, and so are the
+ * senders of a tenant. The application takes batches that last it under a millisecond, so a backlog
+ * stays here. */
 #include "protocol/common/common.h"
 
 enum {
     BATCH_BYTES_MAX = 512 << 10,
     BATCH_REQUESTS_MAX = 32,
-    MANY_SENDERS = 8, /* if so many wait, they may be the ids of one tenant */
-    BATCH_US = 500,   /* that the program should need for a batch */
-    PAUSE_US = 10000, /* without a backlog, a shorter time may have been idle */
+    MANY_SENDERS = 8, /* look up tenants when this many senders wait: they may all belong to one */
+    BATCH_US = 500,   /* target time for the application to process one batch */
+    /* Without a backlog, only a longer gap shrinks the batch: it may be idle time. */
+    PAUSE_US = 10000,
 };
 
 void inbox_open(struct inbox* inbox) {
@@ -20,8 +22,8 @@ void inbox_open(struct inbox* inbox) {
     }
 }
 
-/* `capability` is empty for a message to the agent's id. Those without a handler are kept apart, so
- * that they stop no handlers while they are unread. */
+/* `capability` is empty for a message to the agent's id. If no handler serves such messages, they
+ * get their own account, so that they block no handlers while they are unread. */
 static unsigned account_of(const struct inbox* inbox, const char* capability) {
     return inbox->handlers_max != SIZE_MAX && !inbox->serves_id && capability[0] == 0
                ? FOR_RECEIVE
@@ -54,7 +56,7 @@ static void line_up(ph_core* core, struct sender* sender, unsigned account) {
     core->quotas.contended |= ++all->senders >= MANY_SENDERS;
 }
 
-/* The member that was served last must still go to the end, if another one leaves. */
+/* Clears `served` only if that member leaves; otherwise it must still move to the end. */
 static void leave_round_robin(struct round_robin* round_robin, struct link* member) {
     list_remove(member);
     round_robin->served = round_robin->served != member ? round_robin->served : NULL;
@@ -105,8 +107,8 @@ void inbox_add(ph_core* core, struct sender* sender, struct stored_list* message
     line_up(core, sender, account);
 }
 
-/* A program without slots that has found ph_fd() readable must still find a message. A handover
- * removes several at once, and its caller knows that. */
+/* An application without slots that has found ph_fd() readable must still find a message, so the
+ * last one stays. A handover is exempt: it removes several at once, and its caller knows that. */
 bool inbox_may_remove(const ph_core* core, const struct job* job) {
     const struct inbox* const inbox = &core->inbox;
     return !inbox->is_polled || inbox->handlers_max != SIZE_MAX || core->handover.is_active ||
@@ -148,7 +150,7 @@ static bool is_removed(const ph_core* core, const struct sender* caller) {
            core->now >= caller->frame_at + CALLER_SILENT_MS * MS;
 }
 
-/* A sender misses its turn while it has its share of the handlers, or of the answers. */
+/* A sender misses its turn while it has used up its quota of handlers or of reply bytes. */
 static bool may_begin(ph_core* core, const struct sender* sender, unsigned account) {
     const struct stored* const next = sender->waiting[account].first;
     if (core->closing || core->leaving) {
@@ -170,7 +172,7 @@ static const struct link* in_order(struct round_robin* round_robin) {
     return &round_robin->members;
 }
 
-/* NULL: no other sender has a message that may begin. */
+/* The next sender, other than `but`, with a message that may start. NULL if there is none. */
 static struct sender* next_sender(ph_core* core, unsigned account, const struct sender* but) {
     const struct link* const tenants = in_order(&core->inbox.account[account].round_robin);
     for (struct link* tenant = tenants->next; tenant != tenants; tenant = tenant->next) {
@@ -210,7 +212,8 @@ void inbox_settle(ph_core* core, unsigned account) {
     }
 }
 
-/* Near a limit, each message must count before the next one begins. */
+/* Adapts the batch size to BATCH_US. Near a limit it is 1, so that each message is counted before
+ * the next one starts. */
 static size_t batch_size(ph_core* core, unsigned account, uint64_t now) {
     struct account* const all = &core->inbox.account[account];
     const size_t* const held = core->quotas.sums.held;
@@ -225,14 +228,15 @@ static size_t batch_size(ph_core* core, unsigned account, uint64_t now) {
     return is_near ? 1 : all->batch;
 }
 
-/* How many messages from this one on can be taken without reading them. */
+/* How many messages from `first` on can be taken without reading them. */
 static size_t row_from(const struct stored* first) {
     const size_t place = (size_t)(first - first->block->stored);
     return place < first->block->in_a_row ? first->block->in_a_row - place : 1;
 }
 
-/* Returns whether the request ends the batch. A request cannot move once it is in one, and the
- * handler of a stream may block, so nothing waits behind a slow handler. */
+/* Marks the request as started, and returns whether it ends the batch. A request cannot move once
+ * it is in a batch, and the handler of a stream may block, so nothing may wait behind a slow
+ * handler. */
 static bool start_request(ph_core* core, const struct stored* request, uint64_t now) {
     struct job* const job = request->block->job;
     if (job == NULL || job->stage != JOB_QUEUED) {

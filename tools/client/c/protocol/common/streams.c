@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The answers to the program's requests, and their parts that wait for it. */
+/* Passes replies to the application, and buffers the parts of streamed replies. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
