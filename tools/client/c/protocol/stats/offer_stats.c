@@ -7,7 +7,8 @@
 
 enum {
     CACHE_ENTRIES = 128,
-    PREVIOUS_OFFERS_MAX = 512, /* with unreported counts; further offers are then not counted */
+    /* Withdrawn offers with unreported counts; further offers go uncounted. */
+    PREVIOUS_OFFERS_MAX = 512,
 };
 
 struct cached_offer {
@@ -15,7 +16,7 @@ struct cached_offer {
     struct offer_stats* stats;
 };
 
-/* The name itself takes precedence over the first matching pattern. */
+/* An offer of the exact name takes precedence over the first matching pattern. */
 static const struct offer* best_match(const struct offer_list* list, const char* name) {
     const struct offer* match = NULL;
     for (size_t i = 0; i < list->count; ++i) {

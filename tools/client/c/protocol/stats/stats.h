@@ -21,9 +21,9 @@ void stats_fail_running(ph_core* core);
 
 void stats_open(struct stats* stats);
 void stats_close(struct stats* stats);
-/* For the ACK of the first frame of a registration. */
+/* Takes the stats token from the router's `ack` for the first frame of a registration. */
 void stats_take_token(ph_core* core, const struct frame* router_ack);
-/* False: the router's frame is not about a report. */
+/* Processes a router's response to a stats report. False if the frame is about something else. */
 bool stats_take_response(ph_core* core, const struct frame* frame);
 uint64_t stats_due(ph_core* core);
 /* Sends the final report. Returns when to call it again, or 0 if the agent may deregister. */

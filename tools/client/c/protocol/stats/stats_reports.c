@@ -7,10 +7,10 @@
 
 enum {
     PAYLOAD_MAX = DATAGRAM_MIN - HEADER - TAG_ROOM,
-    COUNTS_BYTES = 21 + 4 * DURATION_BUCKETS, /* of TLV_OFFER_STATS, before the name */
-    ABANDONED_BYTES = 12,                     /* of TLV_ABANDONED_REQUESTS */
-    WINDOW = 16,       /* sequence numbers, from the oldest unacknowledged one */
-    FINAL_WINDOW = 32, /* the burst that a router accepts */
+    COUNTS_BYTES = 21 + 4 * DURATION_BUCKETS, /* size of TLV_OFFER_STATS without the name */
+    ABANDONED_BYTES = 12,                     /* size of TLV_ABANDONED_REQUESTS */
+    WINDOW = 16,       /* reports that may be sent, counted from the oldest unacknowledged one */
+    FINAL_WINDOW = 32, /* WINDOW when closing: the burst that a router accepts */
     FINAL_TRIES = 4,
     HEARTBEATS_PER_REPORT = 3,
 };
@@ -18,7 +18,7 @@ enum {
 _Static_assert(PAYLOAD_MAX / (2 + COUNTS_BYTES) == 8, "a router accepts 8 offers in a report");
 
 static const uint64_t kHeartbeat = 1000 * MS;
-static const uint64_t kFinalTry = 25 * MS; /* plus two RTTs */
+static const uint64_t kFinalTry = 25 * MS; /* plus two RTTs: the pause between final reports */
 static const uint64_t kFinalWaitMax = 500 * MS;
 
 struct stats_report {
@@ -53,7 +53,7 @@ void stats_close(struct stats* stats) {
 
 /* --- encoding --- */
 
-/* NULL: the window is full, or there is no memory. */
+/* Appends an empty report. NULL: the window is full, or there is no memory. */
 static struct stats_report* add_report(struct stats* stats, unsigned window) {
     if (!list_is_empty(&stats->unacknowledged) &&
         stats->sequence + 1 >= ack_at(stats->unacknowledged.next)->sequence + window) {
@@ -136,7 +136,7 @@ static void collect(struct stats* stats, unsigned window) {
 
 /* --- transmission --- */
 
-/* It differs from that of the registration, so that no response is mistaken for a heartbeat's. */
+/* Reports have their own conversation id, so that no response is mistaken for a heartbeat's. */
 static uint64_t report_conversation(const ph_core* core) {
     return ~core->registration.conversation;
 }
@@ -161,7 +161,7 @@ void stats_take_token(ph_core* core, const struct frame* router_ack) {
     const uint8_t* const value = payload_tlv(router_ack, TLV_STATS_TOKEN, sizeof stats->token);
     const uint32_t token = value != NULL ? read32(value) : 0;
     stats_clear_cache(stats); /* the offers may have changed */
-    stats->sent_at = 0;       /* and so may the session key */
+    stats->sent_at = 0;       /* retransmit at once, since the session key may have changed */
     if (token == stats->token) {
         return;
     }
