@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The protocol of an agent without sockets. */
+/* Entry points of the protocol core, which does no I/O: the host passes in datagrams and the
+ * time. */
 #include "protocol/core.h"
 
 #include <stdlib.h>
@@ -8,9 +9,10 @@
 #include "protocol/feedback/feedback.h"
 #include "protocol/stats/stats.h"
 
+/* Bytes of the IPv6 and UDP headers. */
 enum { IP_UDP = 48 };
 
-/* --- life --- */
+/* --- creation and deletion --- */
 
 static bool set_options(ph_core* core, const ph_options* options) {
     struct registration* const r = &core->registration;
@@ -44,7 +46,7 @@ ph_core* ph_core_new_with(const ph_options* options,
         return NULL;
     }
     core->own = random_id(core);
-    next_ticket(core); /* draws the first one */
+    next_ticket(core); /* draws the first ticket */
     core->seed = random_id(core);
     core->incarnation = (uint32_t)(random_id(core) % UINT32_MAX) + 1;
     core->now = core->served_at = now;
@@ -220,7 +222,7 @@ static void take_message(ph_core* core, const struct frame* frame, uint64_t came
     }
 }
 
-/* False: the frame is not for an agent. */
+/* Processes a router's frame other than a message. False if its type is not meant for agents. */
 static bool take_from_router(ph_core* core, const struct frame* frame) {
     const uint64_t now = core->now;
     if ((frame->type == TYPE_QUERY_REPLY || frame->type == TYPE_ERROR) &&
@@ -272,7 +274,8 @@ bool ph_core_input_late(
         take_message(core, &frame, came_at);
         return true;
     }
-    /* A program that plays the router itself may turn a request into its answer. */
+    /* An application that plays the router itself may turn a request into its response, so the
+     * agent's own id is accepted as the source. */
     const ph_id router = router_id();
     if (!same_id(&frame.from, &router) && !same_id(&frame.from, &core->id)) {
         return false;
@@ -317,7 +320,7 @@ uint64_t ph_core_due(ph_core* core, uint64_t now) {
     if (core->quotas.contended) {
         tenants_due(core);
     }
-    if (core->queries != NULL) { /* those that end may start probes and requests */
+    if (core->queries != NULL) { /* queries that end may start probes and requests */
         queries_due(core, now);
     }
     serve_paced_flows(core);
@@ -328,7 +331,7 @@ uint64_t ph_core_due(ph_core* core, uint64_t now) {
     next = min_u64(next, recalls_due(core));
     next = min_u64(next, handover_due(core));
     next = min_u64(next, min_u64(feeds_due(core), subscriptions_due(core)));
-    if (core->queries != NULL) { /* deliveries may have started some */
+    if (core->queries != NULL) { /* deliveries may have started new queries */
         next = min_u64(next, queries_due(core, now));
     }
     if (core->gatherings.replies.first != NULL) {

@@ -12,7 +12,7 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-/* Ends at once. It sends one deregister, and awaits no answer. */
+/* Ends the agent at once. Sends one deregister, and awaits no response. */
 void core_abort(ph_core* core, uint64_t now);
-/* See registration_no_connection(). */
+/* The host could not connect to this router's gate. A refusal counts like one by the router. */
 void core_no_connection(ph_core* core, unsigned router, bool is_refusal);

@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "protocol/redial.h"
 
+/* Time limit for opening a connection. */
 static const uint64_t kOpening = 10000 * MS;
 static const uint64_t kPauseFirst = 25 * MS, kPauseMax = 500 * MS, kAfterRefusal = 1500 * MS;
-/* A silent router is no reason to connect again. A gate that does not answer a ping is. */
+/* A silent router is no reason to reconnect, but a gate that does not respond to a ping is. */
 static const uint64_t kPingAfter = 1000 * MS, kSilentAfter = 5000 * MS;
-/* The default lease. A router that has missed a move would take the close for the agent's end. */
+/* An unused connection stays open for the default lease. A router that has missed a move would take
+ * the close for the agent's end. */
 static const uint64_t kKeepUnused = 30000 * MS;
+/* Backoff starts after attempts have failed for kBackoffAfter. Without it, a refused client would
+ * reconnect twice per second for ever. */
 static const uint64_t kBackoffAfter = 5000 * MS, kBackoffMax = 11000 * MS;
 static const uint64_t kRestartMax = 30000 * MS;
 
@@ -26,8 +30,8 @@ static uint64_t backoff(const struct redial* redial,
     return may_restart ? 0 : min_u64(pause, (expires_at - core->now) / 2);
 }
 
-/* The agent has been served since the failures began, perhaps elsewhere, and now needs this gate.
- */
+/* Ends the backoff if the lease was renewed since the failures began, perhaps elsewhere, and the
+ * agent now needs this gate. */
 static void reset_backoff(struct redial* redial, const ph_core* core, unsigned router) {
     const struct registration* const r = &core->registration;
     if (redial->failing_since != 0 && r->schedule.renewed_at > redial->failing_since &&
@@ -63,7 +67,7 @@ enum redial_step redial_next(struct redial* redial, ph_core* core, unsigned rout
         *due = min_u64(*due, at);
         return REDIAL_WAIT;
     }
-    if (step == REDIAL_PING) { /* from now on, since the process may have stood still */
+    if (step == REDIAL_PING) { /* time the ping from now, since the process may have stalled */
         redial->has_pinged = true;
         redial->asked_at = now - kPingAfter;
     } else if (step == REDIAL_CONNECT) {

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* When a host connects to a gate, tests the connection, and gives it up. The host has the
- * connection itself, and tells what happens to it.
- *
- * A connection outlasts the core's tries at its router, since its opening may take longer. */
+/* Decides when a host connects to a gate, pings it, and gives the connection up. The host owns the
+ * connection, and passes its events to these functions. A connection outlasts the core's attempts
+ * at its router, since opening it may take longer. */
 #pragma once
 
 #include "protocol/core.h"
@@ -20,32 +19,33 @@ enum redial_failure {
 /* All zero: the gate was never wanted. */
 struct redial {
     enum redial_state state;
-    uint64_t at;            /* of the next attempt, or of the end of the one that runs */
-    uint64_t pause;         /* after the last failure */
-    uint64_t used_at;       /* when the core last used the gate; 0: never */
-    uint64_t asked_at;      /* of the first request to the router since bytes have come; 0: none */
-    uint64_t failing_since; /* 0: the last attempt does not count for the backoff */
+    uint64_t at; /* time of the next attempt, timeout of the current one, or time of connecting */
+    uint64_t pause;    /* pause after the last failure */
+    uint64_t used_at;  /* when the core last used the gate; 0: never */
+    uint64_t asked_at; /* time of the first request to the router since bytes arrived; 0 if none */
+    uint64_t failing_since; /* start of the failures that count for the backoff; 0 if none */
     bool has_pinged;
-    uint64_t told; /* the hash of the last cause that the program has got */
+    uint64_t told; /* hash of the last failure cause given to the application */
 };
 
 enum redial_step {
     REDIAL_WAIT,
     REDIAL_CONNECT, /* redial_opened() or redial_ended() follows */
-    REDIAL_PING,    /* where the host can */
+    REDIAL_PING,    /* ping the gate, if the host can */
     REDIAL_GIVE_UP, /* the gate is silent; close the connection, and call redial_ended() */
-    REDIAL_CLOSE,   /* the core needs it no longer; close it, and call nothing */
+    REDIAL_CLOSE,   /* the connection is no longer needed; close it without redial_ended() */
 };
 
-/* What to do now for the gate that the core knows by this index, or no longer knows (UINT_MAX).
- * Lowers `*due` to the time of the next call. */
+/* Returns what to do now for the gate with index `router`, which is UINT_MAX if the core no longer
+ * knows the gate. Lowers `*due` to the time of the next call. */
 enum redial_step redial_next(struct redial* redial, ph_core* core, unsigned router, uint64_t* due);
 /* The core has a frame for the gate. Without a connection, the host drops it. */
 void redial_note_frame(struct redial* redial, const uint8_t* frame, uint64_t now);
-/* Bytes have come. */
+/* Call this when bytes arrive from the gate. */
 void redial_heard(struct redial* redial);
 void redial_opened(struct redial* redial, ph_core* core, unsigned router);
-/* The program gets the cause. */
+/* Call this when an attempt fails or a connection ends. After a failed attempt, the application is
+ * told `cause`, unless it is the same as last time. */
 void redial_ended(struct redial* redial,
                   ph_core* core,
                   unsigned router,
