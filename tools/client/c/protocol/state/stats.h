@@ -52,7 +52,7 @@ struct stats {
     uint32_t token;             /* 0: the router accepts no reports */
     uint64_t sequence;          /* sequence number of the newest report */
     struct link unacknowledged; /* reports, oldest first */
-    uint64_t ack_at;            /* when the next report is due; 0 if not scheduled */
+    uint64_t report_at;         /* when the next report is due; 0 if not scheduled */
     uint64_t sent_at, backoff;
     uint64_t closing_since; /* 0: the agent is not waiting for the ACK of its final report */
 };

@@ -28,13 +28,13 @@ struct stats_report {
     uint8_t payload[PAYLOAD_MAX];
 };
 
-static struct stats_report* ack_at(struct link* link) {
+static struct stats_report* report_at(struct link* link) {
     return CONTAINER_OF(link, struct stats_report, link);
 }
 
 static void discard_reports(struct stats* stats) {
     for (struct link* at; (at = list_take(&stats->unacknowledged)) != NULL;) {
-        free(ack_at(at));
+        free(report_at(at));
     }
 }
 
@@ -56,7 +56,7 @@ void stats_close(struct stats* stats) {
 /* Appends an empty report. NULL: the window is full, or there is no memory. */
 static struct stats_report* add_report(struct stats* stats, unsigned window) {
     if (!list_is_empty(&stats->unacknowledged) &&
-        stats->sequence + 1 >= ack_at(stats->unacknowledged.next)->sequence + window) {
+        stats->sequence + 1 >= report_at(stats->unacknowledged.next)->sequence + window) {
         return NULL;
     }
     struct stats_report* const report = calloc(1, sizeof *report);
@@ -146,11 +146,11 @@ static void transmit(ph_core* core) {
     for (struct link* at = reports->next; at != reports; at = at->next) {
         const struct frame frame = {.to = router_id(),
                                     .conversation = report_conversation(core),
-                                    .number = ack_at(at)->sequence,
+                                    .number = report_at(at)->sequence,
                                     .flags = EXTENDED,
                                     .type = TYPE_STATS_REPORT,
-                                    .data = ack_at(at)->payload,
-                                    .bytes = ack_at(at)->bytes};
+                                    .data = report_at(at)->payload,
+                                    .bytes = report_at(at)->bytes};
         output_frame(core, &frame);
     }
     core->stats.sent_at = core->now;
@@ -178,9 +178,9 @@ bool stats_take_response(ph_core* core, const struct frame* frame) {
     }
     const struct link* const reports = &core->stats.unacknowledged;
     for (struct link* at = reports->next; frame->type == TYPE_ACK && at != reports; at = at->next) {
-        if (ack_at(at)->sequence == frame->number) {
+        if (report_at(at)->sequence == frame->number) {
             list_remove(at);
-            free(ack_at(at));
+            free(report_at(at));
             if (has_tlv(frame, TLV_STATS_TOKEN)) { /* a restarted router has restored the session */
                 stats_take_token(core, frame);
             }
@@ -199,28 +199,28 @@ uint64_t stats_due(ph_core* core) {
     struct stats* const stats = &core->stats;
     if ((stats->offer_count == 0 && list_is_empty(&stats->unacknowledged)) ||
         !has_session(&core->registration)) {
-        stats->ack_at = 0;
+        stats->report_at = 0;
         return NEVER;
     }
     const uint64_t now = core->now,
                    heartbeat = max_u64(kHeartbeat, core->registration.schedule.told);
     const uint64_t interval = HEARTBEATS_PER_REPORT * heartbeat;
     if (list_is_empty(&stats->unacknowledged)) {
-        if (stats->ack_at != 0 && now >= stats->ack_at) {
+        if (stats->report_at != 0 && now >= stats->report_at) {
             stats_end_abandoned(core);
             collect(stats, WINDOW);
             transmit(core);
             stats->backoff = heartbeat;
         }
-        if (now >= stats->ack_at) { /* a random phase spreads the reports of many agents */
-            stats->ack_at = now + interval - (now + core->incarnation) % interval;
+        if (now >= stats->report_at) { /* a random phase spreads the reports of many agents */
+            stats->report_at = now + interval - (now + core->incarnation) % interval;
         }
     } else if (now >= stats->sent_at + max_u64(stats->backoff, heartbeat)) {
         transmit(core);
         stats->backoff = min_u64(2 * stats->backoff, 4 * interval);
     }
     return list_is_empty(&stats->unacknowledged)
-               ? stats->ack_at
+               ? stats->report_at
                : stats->sent_at + max_u64(stats->backoff, heartbeat);
 }
 
