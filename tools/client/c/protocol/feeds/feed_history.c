@@ -15,7 +15,7 @@ enum {
     RETAINED_FOR_LAGGARDS_MAX = 16 << 20,
     /* Bytes of all feeds together. */
     ALL_RETAINED_MAX = 64 << 20,
-    DIVISIONS_MAX = 7, /* refragmentations of one message; routers accept no more */
+    REFRAGMENTATIONS_MAX = 7, /* refragmentations of one message; routers accept no more */
 };
 
 /* How long a sent frame stays in the history: normally, and with `has_laggards`. */
@@ -274,7 +274,7 @@ bool history_is_fragmented(const ph_core* core, const struct feed* feed, uint64_
 void history_refragment(ph_core* core, struct feed* feed, uint64_t position) {
     struct cursor cursor = history_seek(feed, position);
     struct bundle* const bundle = cursor.bundle;
-    if (bundle->refragmentations < DIVISIONS_MAX &&
+    if (bundle->refragmentations < REFRAGMENTATIONS_MAX &&
         (bundle->refragmentations == 0 || core->now >= bundle->fragmented_at + kRefragmentation)) {
         ++bundle->refragmentations;
         bundle->fragmented_at = core->now;

@@ -32,7 +32,7 @@ static unsigned count_feed_records(const struct frame* frame) {
 
 /* Checks a fragment's index and count against its offset, and sets `piece->each`. False: they
  * disagree, so policies have not scanned the fragment at that offset. */
-static bool read_division(struct piece* piece, size_t offset) {
+static bool read_fragment_layout(struct piece* piece, size_t offset) {
     const struct frame* const frame = &piece->frame;
     const uint8_t* const value = header_tlv(frame, TLV_FRAGMENT, FRAGMENT_BYTES);
     if (value == NULL || (frame->flags & PACKED) != 0) {
@@ -66,7 +66,7 @@ bool piece_read(struct piece* piece, const struct frame* frame, uint64_t now) {
         const uint64_t end = (uint64_t)read32(value) + frame->bytes;
         piece->total = read32(value + 4);
         if (frame->bytes == 0 || end > piece->total || piece->total > MESSAGE_MAX ||
-            !read_division(piece, read32(value))) {
+            !read_fragment_layout(piece, read32(value))) {
             return false;
         }
         piece->start += read32(value);
@@ -343,9 +343,9 @@ static void drop_other_divisions(ph_core* core,
 }
 
 /* Restarts reassembly if the publisher has refragmented the message. `piece` may be NULL. */
-static void follow_division(ph_core* core,
-                            struct subscription* subscription,
-                            const struct piece* piece) {
+static void follow_fragment_layout(ph_core* core,
+                                   struct subscription* subscription,
+                                   const struct piece* piece) {
     if (subscription->partial != NULL && piece != NULL &&
         pieces_differ(piece, &subscription->last)) {
         begin_anew(core, subscription);
@@ -361,7 +361,7 @@ void subscription_drop_held(ph_core* core, struct subscription* subscription) {
 
 void subscription_release(ph_core* core, struct subscription* subscription) {
     while (subscription->placed) {
-        follow_division(core, subscription, first_held(subscription));
+        follow_fragment_layout(core, subscription, first_held(subscription));
         const struct piece* const piece = first_held(subscription);
         if (piece != NULL && piece->start <= subscription->next) {
             if (piece->end > subscription->next && !take_piece(core, subscription, piece)) {
@@ -383,7 +383,7 @@ void subscription_release(ph_core* core, struct subscription* subscription) {
 void subscription_take(ph_core* core,
                        struct subscription* subscription,
                        const struct piece* piece) {
-    follow_division(core, subscription, piece);
+    follow_fragment_layout(core, subscription, piece);
     if (piece->end <= subscription->next) {
         return;
     }
