@@ -2,8 +2,11 @@
 #include "protocol/base/congestion.h"
 
 enum {
-    SAMPLES = 4,      /* the minimum of this many RTT samples tells a queue from a late thread */
-    SLOW_ROUNDS = 16, /* RTTs without kFastIncrease after heavy loss, which shows a small buffer */
+    /* RTT samples per block. Only the minimum of a block can indicate a queue, since a single
+     * sample may be long because a thread ran late. */
+    SAMPLES = 4,
+    /* RTTs without kFastIncrease after heavy loss, which indicates a small buffer on the path. */
+    SLOW_ROUNDS = 16,
 };
 
 static const uint64_t kFirstTimeout = 100 * MS; /* RTO before the first RTT sample */
@@ -19,7 +22,9 @@ static const double kQueueMin = 1 * MS;
 static const double kDecrease = 0.7;      /* as in CUBIC (RFC 9438) */
 static const double kIncrease = 0.5;      /* frames per RTT; as Reno (RFC 9438, 4.3) */
 static const double kFastIncrease = 0.25; /* fraction of the window per RTT, without a queue */
-static const double kLossWeight = 8;      /* kFastIncrease is used up at a loss of 2.5 % */
+/* Each RTT shrinks the window by this factor times the loss rate. That cancels kFastIncrease at a
+ * loss rate of 2.5 %. */
+static const double kLossWeight = 8;
 
 void trip_sample(struct rtt_estimator* trip, double time, double delay) {
     time = trip->latest = time > delay ? time - delay : larger(time, 1);
@@ -110,7 +115,7 @@ void window_lost(struct window* window,
         decrease(window, kDecrease, next_number);
         window->slow_rounds = SLOW_ROUNDS;
     } else if (trip->queued) { /* shrink by no more than is needed to empty the queue */
-        /* Above 1 if `least` is newer than `recent`. */
+        /* The ratio can exceed 1 if `least` was reset after `recent` was measured. */
         const double share = trip->least / trip->recent;
         decrease(window, share <= 1 ? larger(kDecrease, share) : kDecrease, next_number);
     }

@@ -14,7 +14,8 @@ struct rtt_estimator {
     double recent; /* minimum of the last complete block of samples */
     /* Minimum of the current block, which has `count` samples so far. */
     double block;
-    double late;      /* a sample that waits for another one to confirm it; 0: none */
+    /* An RTT sample above the RTO that awaits confirmation by a second such sample; 0 if none. */
+    double late;
     uint64_t late_at; /* when `late` was sampled */
     unsigned count;
     bool basic;  /* the last reply came from a basic client */
@@ -23,8 +24,8 @@ struct rtt_estimator {
 
 /* Adds the RTT sample `time`. `delay` is how long the receiver held back the ACK. */
 void trip_sample(struct rtt_estimator* trip, double time, double delay);
-/* Adds a sample that exceeds the RTO. An outage gives such samples too, since routers hold frames.
- * So the estimate follows only if a frame sent after the first such sample is late as well. */
+/* Adds an RTT sample that exceeds the RTO. An outage causes such samples too, since routers hold
+ * frames. So the estimate changes only if a frame sent after the first such sample is late too. */
 void trip_sample_late(struct rtt_estimator* trip, double time, uint64_t now);
 /* The RTO: time without an ACK until a frame is retransmitted (RFC 9002, 6.2.1). `to_router` is the
  * RTT to the router. */
@@ -32,9 +33,9 @@ uint64_t trip_timeout(const struct rtt_estimator* trip, uint64_t to_router);
 /* The age at which a frame is lost if a later one has arrived (RFC 9002, 6.1.2). */
 uint64_t trip_loss_delay(const struct rtt_estimator* trip);
 
-/* Congestion window, in frames. Loss means congestion if there is a queue, or if it is heavy. Then
- * the window behaves like Reno's, and shares a link with TCP. Without a queue it grows fast, so
- * that a little loss on a long path does not keep it small. */
+/* Congestion window, in frames. Loss counts as congestion if the RTT shows a queue, or if the loss
+ * is heavy. The window then behaves like Reno's, and shares a link with TCP. Without a queue it
+ * grows fast, so that a little loss on a long path does not keep it small. */
 struct window {
     double size;
     bool slow_start;

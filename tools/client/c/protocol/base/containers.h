@@ -91,8 +91,8 @@ static inline uint64_t hash_add(uint64_t hash, uint64_t value) {
     return (hash ^ hash >> 32) * UINT64_C(0xd6e8feb86659fd93);
 }
 
-/* For tables keyed by ticket or message id. The hash is one to one, so no key comparison is
- * needed. */
+/* For tables keyed by ticket or message id. Different numbers never have the same hash, so no key
+ * comparison is needed. */
 static inline void table_add_number(struct table* table, struct entry* entry, uint64_t number) {
     table_add(table, entry, hash_add(0, number));
 }
@@ -101,8 +101,8 @@ static inline struct entry* table_find_number(const struct table* table, uint64_
     return table_find(table, hash_add(0, number), NULL);
 }
 
-/* timer_set() only moves a timer to an earlier time. If it fires too early, its owner sets it
- * again. So a deadline that each frame postpones costs nothing. */
+/* timer_set() only moves a timer to an earlier time. If a timer fires before its owner's current
+ * deadline, the owner sets it again. So postponing a deadline on every frame costs nothing. */
 struct timer {
     uint64_t at;         /* expiry time; NEVER if not set */
     size_t index;        /* position in timers.heap */

@@ -163,7 +163,7 @@ static bool agree_on_key(struct identity* identity, const ph_id* agent, const ui
     const bool agreed =
         identity->has_exchange_key &&
         crypto->x25519(crypto->context, own->private_key, router_key, shared) &&
-        memcmp(shared, kZero, KEY_BYTES) != 0 && /* the router's key has a small order */
+        memcmp(shared, kZero, KEY_BYTES) != 0 && /* zero: the router's key has a small order */
         write_hmac(crypto,
                    identity->offered.key,
                    SESSION_KEY_BYTES,
@@ -200,8 +200,8 @@ static uint8_t* write_tlv(uint8_t* at, uint8_t type, const uint8_t* value, uint8
     return write_bytes(at + 2, value, bytes);
 }
 
-/* The token, like the signature, is left out if the host's cryptography fails. The router then says
- * what is missing. */
+/* The token, like the signature, is left out if the host's cryptography fails. The router's refusal
+ * then says which proof is missing. */
 static uint8_t* write_token(struct identity* identity,
                             uint8_t* at,
                             const uint8_t* covered,

@@ -12,7 +12,8 @@ enum {
     TAG_ROOM = 16, /* bytes that a tag adds to a header */
     /* Bytes in a register for the TLVs of both keys, cookie, token and signature. */
     PROOF_ROOM = 186,
-    /* Bytes for a refusal's reason, since no response is longer than its request. */
+    /* Bytes reserved in a request so that a refusal can carry its reason: a router's response is
+     * never longer than the request. */
     REASON_ROOM = 160,
     REQUEST_TLVS_MAX = DATAGRAM_SMALL - HEADER - PROOF_ROOM - REASON_ROOM,
 };
@@ -31,7 +32,8 @@ struct identity {
     char secret[PH_SECRET_MAX];
     size_t secret_bytes;
     uint8_t cookie[COOKIE_BYTES];
-    struct session offered; /* derived from the cookie; valid once its register is acknowledged */
+    /* Derived from the cookie. Valid once the `register` with that cookie is acknowledged. */
+    struct session offered;
     struct session session;
 };
 
@@ -57,8 +59,8 @@ ph_id identity_key_id(const ph_crypto* crypto, const uint8_t* public_key);
 /* Replaces a nil id by the key id or, without a key, by a random id. False: the id cannot be used,
  * and the application is told. */
 bool identity_resolve_id(const struct identity* identity, ph_id* id);
-/* Also resolves `id`. False: failed, and the application is told. identity_close() must follow in
- * either case. */
+/* Initializes `identity`, and resolves `id` with identity_resolve_id(). On failure, notifies the
+ * application and returns false. identity_close() must follow in either case. */
 bool identity_open(struct identity* identity, const ph_host* host, ph_id* id);
 void identity_close(struct identity* identity);
 void identity_notify(const struct identity* identity, ph_error what, const char* format, ...)
@@ -67,8 +69,8 @@ bool identity_random(const struct identity* identity, void* to, size_t bytes);
 /* Stores a router's cookie and derives the offered session key. False: the frame is malformed, or
  * the agent has no key. Nothing has changed then. */
 bool identity_take_cookie(struct identity* identity, const ph_id* agent, const struct frame* frame);
-/* Writes the payload of a register or deregister with the key added, and with the proofs if it has
- * a cookie. Returns the length. */
+/* Writes the payload of a `register` or `deregister` with the agent's public key added, and with
+ * the proofs if the router has sent a cookie. Returns the length. */
 size_t identity_prove(struct identity* identity, const struct frame* request, uint8_t* payload);
 /* Fills in the tag of a datagram. */
 void identity_tag(struct identity* identity, uint8_t* datagram, size_t bytes);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Memory for message data. malloc() returns what a burst has used to the kernel, and the page
- * faults of the next burst cost more than all its copies. So the process caches some freed
- * pieces. */
+/* Memory for message data. After a burst, malloc() returns the freed memory to the kernel, and the
+ * page faults of the next burst cost more than copying its data. So the process caches some freed
+ * allocations ("pieces"). */
 #include "protocol/base/memory.h"
 
 #include <stdatomic.h>
@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #if defined(__linux__) && defined(_GNU_SOURCE)
-#include <sys/mman.h> /* only for a hint */
+#include <sys/mman.h> /* only for the MADV_HUGEPAGE hint */
 #endif
 
 #if defined(__SANITIZE_ADDRESS__)
@@ -25,7 +25,7 @@ enum { SPARES = 4, SPARE_MIN = 48 << 10, SPARE_MAX = 4 << 20 };
 
 static void* _Atomic spare[SPARES];
 
-/* Precedes each piece. It keeps the alignment of malloc(). */
+/* Precedes each piece, and preserves the alignment that malloc() guarantees. */
 struct head {
     _Alignas(max_align_t) size_t size;
 };
@@ -53,12 +53,13 @@ static void piece_delete(void* piece) {
 
 enum { STEP = 512, STEP_FIRST = 3, STEPS = 20, SHELVED_MAX = 6 << 20 };
 
-/* Free lists by size. A thread that finds them busy uses malloc(), so nobody waits, not even the
- * child of a fork(). */
+/* Free lists by size. A thread that finds them locked uses malloc(), so no thread ever waits, not
+ * even in the child of a fork(). */
 static struct {
     atomic_flag busy;
     size_t bytes;
-    /* First[n] lists pieces of at least n * STEP bytes, linked by their first word. */
+    /* `first[n]` lists pieces of at least n * STEP bytes. Each piece starts with a pointer to the
+     * next. */
     void* first[STEPS];
 } shelf = {.busy = ATOMIC_FLAG_INIT};
 
@@ -98,7 +99,8 @@ static void* shelve(void* piece, size_t steps) {
     return piece;
 }
 
-/* AddressSanitizer sees the misuse of a piece only if it is freed. */
+/* Whether a piece of `steps` * STEP bytes is cached on a free list. Never under AddressSanitizer,
+ * which detects a use after free only if free() was called. */
 static bool fits_shelf(size_t steps) {
     return steps >= STEP_FIRST && steps < STEPS && !SANITIZED;
 }
@@ -126,7 +128,8 @@ size_t memory_size(const void* piece) {
     return piece_size(piece) + 3 * sizeof(struct head);
 }
 
-/* A large piece becomes the first spare, and the oldest spare is freed if there is no room. */
+/* Caches or frees a piece. A large piece goes to the front of `spare`; if that array is full, its
+ * oldest piece is freed. */
 void memory_return(void* piece) {
     const size_t size = piece_size(piece);
     if (fits_shelf(size / STEP)) {

@@ -45,7 +45,8 @@ static inline bool is_out_of_order(const struct arrival* arrival) {
 struct transfer {
     struct entry entry;
     struct link by_age; /* node in arrivals.transfers_by_age, ordered by latest fragment */
-    /* First fragment to arrive; later ones may be addressed to the agent's id. */
+    /* The fragment that arrived first. Later fragments may be addressed to the agent's id instead
+     * of the capability. */
     struct arrival first;
     unsigned count, received, highest, held;
     unsigned attempt; /* attempt number in the message's first fragment */
@@ -68,11 +69,13 @@ struct seen {
     uint64_t since;
 };
 
-/* A message for which a router has chosen this provider. */
+/* A message to a capability that a router has delivered to this provider. */
 struct chosen {
     struct key key;
     uint8_t priority;
-    uint64_t until; /* end of the time for a second ACK; then the sender asks all providers */
+    /* Until this time, the ACK is repeated after a registration. Later, the sender asks all
+     * providers whether they have the message. */
+    uint64_t until;
 };
 
 enum { CHOSEN_MAX = 64 };
@@ -82,18 +85,21 @@ struct arrivals {
     struct table transfers, orders, out_of_order, jobs;
     struct link transfers_by_age, orders_by_age, holding, jobs_by_age;
     size_t open_bytes;
-    /* Reassembly space is reserved for the first message that did not fit, or shorter ones would
-     * starve it: its hash (0 if none), the end of the reservation, and its size. */
+    /* Reassembly space is reserved for the first long message that did not fit, so that shorter
+     * messages cannot starve it. The fields are the message's hash (0 if none), the time at which
+     * the reservation ends, and the reserved bytes. */
     uint64_t next_hash, next_until;
     size_t next_bytes;
     size_t jobs_tidy_at;
     uint64_t out_of_order_tidy_at;
-    uint64_t check_at; /* no timeout is due earlier; ACKs have their own times */
+    uint64_t check_at; /* no timeout is due before this time; excludes delayed ACKs */
     struct link ack_pending, urgent, ack_pending_late; /* paths to which ACKs are owed */
     uint64_t ack_at;                                   /* no ACK in `ack_pending` is due earlier */
     uint64_t ack_late_at; /* when all ACKs in `ack_pending_late` are sent */
     unsigned chosen_count;
-    struct chosen chosen[CHOSEN_MAX]; /* ring of the latest, ACKed again after a registration */
+    /* Ring of the latest messages to this agent's capabilities, which are ACKed again after a
+     * registration. */
+    struct chosen chosen[CHOSEN_MAX];
 };
 
 /* An incomplete message may be evicted after this long without a fragment. */

@@ -16,8 +16,8 @@ struct output {
     uint8_t* bytes;
     size_t used, size, taken;
     bool blocked;         /* the socket is full, so retransmissions would only queue up */
-    bool pads;            /* pad batches to equal length, so that they can form GSO batches */
-    bool offers_sharing;  /* the host reads shared datagrams */
+    bool pads;            /* pad message batches to equal length, so that GSO can combine them */
+    bool offers_sharing;  /* the host can receive shared datagrams, which hold several frames */
     bool accepts_padding; /* the link to the router has spare capacity */
     /* Host callback that sends the datagrams before they exceed OUTPUT_SLICE, while they are in the
      * CPU cache. The receiver then reads them while the next ones are written. May be NULL. */
@@ -80,7 +80,8 @@ struct ph_core {
     const struct frame* router_error; /* the error frame being processed, or NULL */
     ph_id conversation_secret;
     ph_datagram_receiver receiver;
-    /* Current time. Every entry point for the host sets it, unless it only passes its time on. */
+    /* Current time. Each function that the host calls sets this field, unless the function only
+     * passes its `now` argument on. */
     uint64_t now;
     uint64_t served_at; /* time of the last incoming datagram or ph_core_due() */
     uint64_t seed;      /* random seed for hash tables */
@@ -90,8 +91,8 @@ struct ph_core {
     uint64_t random_key[2], random_count;
     bool has_random_key;
     ph_error failure;
-    /* A language binding uses this core: it gets extra events with details, and the load is counted
-     * from the inbox. */
+    /* A language binding uses this core. The binding gets extra events with details, and the
+     * agent's load is computed from the inbox. */
     bool for_binding;
     bool closing; /* shutting down: accepts only replies */
     bool leaving; /* like `closing`, but the application may still send */

@@ -25,7 +25,9 @@ enum ONE_BYTE role {
 
 /* Change the state only with delivery_set_state(). may_become() lists the valid transitions. */
 enum ONE_BYTE delivery_state {
-    WAITING,        /* for earlier messages, its batch group's lead, a discovery probe or a slot */
+    /* Waits for earlier messages, the first message of its batch group, a discovery probe, or a
+     * provider with free capacity. */
+    WAITING,
     SENDING,        /* has frames queued or in flight */
     BACKING_OFF,    /* refused; re-enters the send window when the retry timer fires */
     RETRANSMITTING, /* the retry timer resends the first frame, bypassing the send window */
@@ -54,7 +56,8 @@ struct route {
     /* Nodes in path->deliveries, and in path->ready or path->retained. */
     struct link in_path, ready;
     struct delivery* probe; /* links a waiting message and its discovery probe, both ways */
-    ph_id last_receiver;    /* agent named in errors after leaving its path; nil if unknown */
+    /* The agent that errors name once the delivery has left that agent's path; nil if unknown. */
+    ph_id last_receiver;
 };
 
 /* A router policy can redirect a message to another capability. Any agent may then ACK it. */
@@ -66,7 +69,7 @@ struct redirect {
     ph_id previous; /* receiver before the redirect, which may still hold fragments */
 };
 
-/* The place of a delivery in its sequence. */
+/* The position of a delivery in its sequence (the ordered messages of one conversation). */
 struct place {
     enum ONE_BYTE { UNNUMBERED, NUMBERED /* in sequence->open */ } state;
 
@@ -76,8 +79,8 @@ struct place {
     struct sequence* left; /* sequence whose `departed` is this request, or NULL */
 };
 
-/* The role of a delivery in a batch group: a lead message selects the provider, and batches
- * follow. */
+/* The role of a delivery in a batch group. The group's first message (the lead) is sent alone and
+ * selects the provider; the other messages follow in batches. */
 struct batching {
     enum ONE_BYTE {
         UNBATCHED,
@@ -90,10 +93,11 @@ struct batching {
     struct link leading;      /* node in deliveries.leads while this lead has followers */
 };
 
-/* What all searches for one message have found out. See deliveries/suspects.c. */
+/* The combined results of all searches for the provider that has one message. See
+ * deliveries/suspects.c. */
 struct search_history {
     uint64_t first_at;  /* send time of the first copy that the searches look for */
-    bool surveyed;      /* providers were asked ahead of a search */
+    bool surveyed;      /* status probes (a survey) were sent to providers before a search */
     struct link survey; /* status probes of that survey, linked by search.link */
     ph_id* cleared;     /* providers that do not have the message, sorted */
     size_t cleared_count;
@@ -111,8 +115,9 @@ struct searching {
     enum ONE_BYTE { ASK_UNAVAILABLE, ASK_ALL } scope; /* which providers a search asks */
 
     bool unobserved;       /* this process stalled before it could list the providers */
-    uint32_t gone_counted; /* search.gone of the search that used up the last retry, or 0 */
-    uint64_t retried_at;   /* when the message last left a provider that had ACKed it, or 0 */
+    uint32_t gone_counted; /* search.gone of the search that most recently cost a retry, or 0 */
+    /* When the message was last moved away from a provider that had ACKed it, or 0. */
+    uint64_t retried_at;
     struct search_history* search_history;
     struct search* running; /* status probes only: the search that sent the probe */
     struct link link;       /* status probes only: node in running->probes or in a survey */
@@ -125,7 +130,9 @@ struct fragment {
     struct delivery* delivery;
     uint64_t number, at; /* frame number on the path, and send time */
     bool retransmitted;
-    uint8_t weight; /* frames that it counts as in the window; see standard_frames() */
+    /* Number of frames that this fragment counts as in the congestion window; see
+     * standard_frames(). */
+    uint8_t weight;
 };
 
 /* How a delivery is fragmented, and which fragments must be sent. */
@@ -134,7 +141,7 @@ struct fragments {
 
     enum ONE_BYTE { SEND_ALL, SEND_FIRST_ONLY /* until an ACK arrives */ } mode;
 
-    bool resent; /* a fragment after the first was resent, so errors may refer to that one */
+    bool resent; /* a fragment other than the first was resent, so a router error may refer to it */
     bool disabled_jumbo;   /* a missing ACK for this message disabled jumbo datagrams on the path */
     size_t payload_bytes;  /* includes the headers, if they are sent */
     unsigned count, bytes; /* number of fragments, and the length of all but the last */
@@ -149,7 +156,8 @@ struct fragments {
     struct link lost;     /* fragments to retransmit; the first one uses FIRST_DUE instead */
 };
 
-/* Tracks the copies of a message's first frame, which tell whether the message can have arrived. */
+/* Tracks each transmission (copy) of a message's first frame, to tell whether the message may have
+ * arrived. */
 struct copies {
     enum ONE_BYTE { PARTLY_SENT, WHOLLY_SENT } extent;
 
@@ -166,7 +174,7 @@ struct copies {
 /* Retry timer of a delivery in the state BACKING_OFF or RETRANSMITTING. */
 struct retry {
     uint64_t wait, at;
-    uint8_t refusal;  /* latest ph_error since an ACK showed progress */
+    uint8_t refusal;  /* the latest refusal (a ph_error) since the last ACK that showed progress */
     unsigned bounces; /* times that the message went back to its capability undelivered */
 };
 
@@ -190,8 +198,9 @@ struct delivery {
     struct trace trace;
     uint64_t conversation, number;
     ph_repeat retry_policy;
-    unsigned retries_left;  /* further providers that may get a request */
-    uint32_t returned_by;   /* incarnation of the provider that returned it unstarted; 0 if none */
+    unsigned retries_left; /* how many more providers the request may be retried at */
+    /* Incarnation of the provider that gave the request back without starting it; 0 if none. */
+    uint32_t returned_by;
     ph_error timeout_error; /* error at the deadline if the message certainly has not arrived */
     uint64_t deadline;
     uint64_t idle_timeout; /* each ACK moves the deadline this far ahead; 0 for a fixed deadline */
@@ -248,7 +257,8 @@ static inline bool is_probe(const struct delivery* delivery) {
     return delivery->role >= ROLE_DISCOVERY_PROBE;
 }
 
-/* Whether the message may go to a further provider after one may have started it. */
+/* Whether the message may be retried at another provider although an earlier provider may have
+ * started it. */
 static inline bool has_retries(const struct delivery* delivery) {
     return delivery->role != ROLE_REQUEST || delivery->retries_left != 0;
 }
@@ -264,7 +274,7 @@ static inline size_t reply_weight(size_t payload_bytes) {
 }
 
 /* Whether the caller retransmits this request until an ACK or the reply arrives. The provider may
- * then send a retained reply. */
+ * then send its reply once, and retain it in case the caller asks again (see RETAINED). */
 static inline bool asks_again(const struct delivery* request) {
     return request->role == ROLE_REQUEST && request->retry_policy != PH_NEVER &&
            request->fragments.count == 1;
@@ -308,8 +318,8 @@ static inline bool is_bound(const struct delivery* delivery) {
     return is_redirected(delivery) ? delivery->redirect.state == TARGET_KNOWN : is_direct(delivery);
 }
 
-/* Whether a provider other than `agent` has accepted the request. `agent` may still know the ids,
- * from a copy that it did not keep. */
+/* Whether a provider other than `agent` has accepted the request. `agent` may still recognize the
+ * request's ids, from a copy that it received but did not keep. */
 static inline bool is_taken_by_another(const struct delivery* request, const ph_id* agent) {
     return request->state == ACCEPTED && request->retry_policy != PH_IF_SILENT &&
            !same_id(&request->path->id, agent);
@@ -344,8 +354,8 @@ static inline struct pool* pool_of(const struct delivery* request) {
     return request->origin->pools[strategy_of(request)];
 }
 
-/* Whether the request is presumably queued: its provider accepted it no earlier than the request
- * that it names as the head of its queue. */
+/* Whether the request is presumably still queued at its provider: it was accepted no earlier than
+ * the request that the provider reports as the head of its queue. */
 static inline bool is_behind_head(const struct delivery* request) {
     const struct remote_queue* const queue = &request->path->queue;
     return queue->state == QUEUE_OCCUPIED && request->mobility.accepted_at >= queue->head_at;
@@ -404,10 +414,11 @@ struct sequence {
     bool basic; /* the provider is a basic client: no ordering, and no messages to its id */
     uint32_t run, next_seq;
     struct link waiting, open, accepted;
-    /* A request that has left a silent provider, or NULL. Later turns wait until another provider
-     * has it. */
+    /* A request that is moving away from a silent provider, or NULL. Later messages of the
+     * conversation wait until another provider has this request. */
     struct delivery* departed;
-    /* Open deliveries refused for lack of buffer space. Each message that arrives releases two. */
+    /* Open deliveries that the receiver has refused for lack of buffer space. For each message that
+     * arrives there, two of them are resent. */
     struct link parked;
     uint64_t heard_at;
 };
@@ -431,8 +442,8 @@ static inline struct delivery* take_picked(struct link* picked) {
     return at != NULL ? CONTAINER_OF(at, struct delivery, picked) : NULL;
 }
 
-/* A search asks providers whether they have a message whose ACK is missing, before it goes to
- * another. */
+/* A search asks providers whether they have a message whose ACK is missing, before the message is
+ * sent to another provider. */
 struct search {
     struct link link; /* node in core->searches, query->searches or paced_probes.searches */
     struct delivery* delivery;
@@ -440,7 +451,9 @@ struct search {
     uint32_t gone; /* a digest of the dead providers that may have begun the message; 0: none */
     ph_id candidate;
     uint64_t started_at;
-    uint8_t flags; /* flags of the provider query; 0: any other provider may start the message */
+    /* Flags of the provider query. 0: no provider is asked for the message; the search only chooses
+     * another provider. */
+    uint8_t flags;
 
     enum { NO_RECHECK, RECHECK_DUE, RECHECK_STARTED } recheck; /* second provider query */
 
@@ -455,8 +468,9 @@ struct search {
 /* The probes of all searches with long provider lists share one window. */
 struct paced_probes {
     struct link searches;
-    unsigned open;       /* probes without a response */
-    uint64_t expires_at; /* when `open` is written off, so that silent providers cannot block it */
+    unsigned open; /* probes without a response */
+    /* When `open` is reset to 0, so that silent providers cannot fill the window. */
+    uint64_t expires_at;
 };
 
 /* All sender-side state of an agent, except pub/sub. */
@@ -467,13 +481,15 @@ struct deliveries {
     struct link scheduled;     /* paths that deliveries_due() will serve */
     struct link batch_pending; /* paths with an unsent batch */
     struct link batch_groups;  /* batch groups that still take messages */
-    struct link leads;         /* leads that have followers, linked by batching.leading */
+    /* First messages of batch groups with batches waiting behind them, linked by
+     * batching.leading. */
+    struct link leads;
     uint64_t leads_look_at;
     struct timers timers;
     uint64_t due_at;        /* earliest timer, as of the last deliveries_due() */
     uint64_t stalled_until; /* see has_stalled() */
     uint64_t paused_until;  /* end of the rate-limit pause (throttle.c); 0 if there never was one */
-    /* No new reply is retained earlier; see retained_replies.c. */
+    /* Until this time, no new reply enters the state RETAINED; see retained_replies.c. */
     uint64_t retransmits_replies_until;
     unsigned datagram_max;   /* datagram size limit in bytes, from the option `mtu` */
     unsigned datagram_bytes; /* longest datagram that this host can send to the router now */
@@ -489,7 +505,9 @@ struct deliveries {
     size_t bytes;         /* total size of the messages that have not arrived, excluding probes */
     size_t batched_bytes; /* size of the acknowledged messages that wait in unsent batches */
     size_t own_bytes;     /* `bytes` without replies */
-    bool has_room; /* a full send limit has room again; the host wakes senders and clears this */
+    /* A send limit that was reached has room again. The host wakes blocked senders and clears this
+     * flag. */
+    bool has_room;
     uint64_t progress;   /* counter that grows when messages or fragments are ACKed */
     size_t lost;         /* messages lost since the last ph_core_failure() */
     ph_error lost_error; /* error of the first lost message */
@@ -502,7 +520,9 @@ struct deliveries {
 };
 
 enum {
-    UNACKED_BYTES_MAX = 4 << 20,      /* per destination; ph_send() then waits until half is left */
+    /* Limit per destination. At the limit, ph_send() waits until the unACKed bytes have fallen to
+     * half. */
+    UNACKED_BYTES_MAX = 4 << 20,
     ALL_UNACKED_BYTES_MAX = 64 << 20, /* for all destinations together */
     IDLE_TIMEOUT_MS = 30000, /* a message without a deadline fails after this long without an ACK */
     IF_SILENT_MS = 2000, /* silence after which a PH_IF_SILENT request goes to another provider */

@@ -13,8 +13,9 @@ struct key {
 /* Extra event kinds for language bindings. The message of such an event carries a text. */
 #define EVENT_NOTICE ((ph_event_kind)(PH_PARTS + 1)) /* a text as for ph_identity.notify */
 #define EVENT_MISSED ((ph_event_kind)(PH_PARTS + 2)) /* pub/sub loss; ticket = message count */
-#define EVENT_JOB ((ph_event_kind)(PH_PARTS + 3))    /* a watched job has room, or is cancelled */
-#define EVENT_ROOM ((ph_event_kind)(PH_PARTS + 4))   /* there may be room to send again */
+/* A watched job may send reply parts again, or is cancelled. */
+#define EVENT_JOB ((ph_event_kind)(PH_PARTS + 3))
+#define EVENT_ROOM ((ph_event_kind)(PH_PARTS + 4)) /* there may be room to send again */
 /* A pub/sub message, or a reply if the event names no capability, was not delivered. */
 #define EVENT_UNSENT ((ph_event_kind)(PH_PARTS + 5))
 
@@ -31,7 +32,8 @@ enum timeout_cause {
 
 /* Details of an event that do not fit in the public ph_event. */
 struct event_detail {
-    /* A job's key; or in `from`: a publisher, or a call's provider (nil if unknown). */
+    /* For an event about a job, the job's key. Otherwise only `from` is used: a publisher, or the
+     * provider of a call (nil if unknown). */
     struct key key;
     ph_error code; /* the last error of a router or a receiver */
     enum timeout_cause cause;
@@ -52,8 +54,9 @@ struct event_list {
 /* A receipt asks for the event PH_ANSWER when a one-way message is delivered or fails. */
 enum receipt_kind {
     NO_RECEIPT,
-    RECEIPT,         /* closing waits for the message */
-    AWAITED_RECEIPT, /* a blocking call waits for the message, and learns if it is given up */
+    RECEIPT, /* closing the agent waits for the message */
+    /* A blocking call waits for the message, and learns if the message is abandoned. */
+    AWAITED_RECEIPT,
 };
 
 struct receipt {
@@ -101,7 +104,7 @@ struct outgoing {
     bool has_conversation, acknowledge;
     uint8_t priority;
     uint64_t timeout;        /* 0: keep sending for as long as the receiver sends ACKs */
-    struct receipt* receipt; /* owned here until the message has its id; may be NULL */
+    struct receipt* receipt; /* owned by this struct until the message has its id; may be NULL */
     uint64_t ticket;         /* the receipt's ticket, set by receipt_enter() */
     /* Options that can keep a message out of a batch. */
     struct trace trace;

@@ -71,8 +71,8 @@ struct bundle {
     uint8_t data[];
 };
 
-/* Marks in the first byte of a record. REJECTED: a policy drops the message. SUSPECT: its frame
- * does not get through, so the message is retransmitted outside of batches. */
+/* Flags in the first byte of a record. REJECTED: a policy drops the message. SUSPECT: the message's
+ * frame does not get through, so the message is retransmitted outside of batches. */
 enum { REJECTED = 0x80, SUSPECT = 0x40 };
 
 /* A position in a feed, and where its message is stored. */
@@ -87,8 +87,10 @@ struct sent {
     struct cursor start;
     uint64_t at;
     uint64_t shared_at; /* time of the last retransmission to the capability, or 0 */
-    uint8_t shared_rounds, failed_rounds; /* shared repair rounds that began with this frame */
-    bool is_unshareable; /* shared repairs have not helped, so each member gets its own rounds */
+    /* Rounds of retransmissions to all subscribers (shared repairs) that began with this frame. */
+    uint8_t shared_rounds, failed_rounds;
+    /* Retransmissions to all subscribers have not helped, so each member gets its own. */
+    bool is_unshareable;
 };
 
 enum {
@@ -112,7 +114,7 @@ struct subscriber {
 /* How the publisher treats a subscriber. */
 enum standing {
     UNHEARD,     /* listed, but has sent no ACK; may be a basic or older client */
-    KEEPS_UP,    /* the history keeps what the member lacks, and the feed may wait for it */
+    KEEPS_UP,    /* the history keeps the frames that the member lacks; the feed may wait for it */
     LEFT_BEHIND, /* gets retransmissions, but the feed does not wait for it */
     HAS_LEFT,    /* no longer offers the capability */
 };
@@ -124,63 +126,75 @@ struct gap {
 
 enum { RETAINED_GAPS = 4 };
 
-#define PASSED NEVER /* member.lead of a bypassed member: only the history limits the feed */
+/* Value of member.lead for a bypassed member: the feed ignores the member's window, and is limited
+ * only by the history. */
+#define PASSED NEVER
 
 /* What the publisher knows of one subscriber of a feed. */
 struct member {
     ph_id id;
     enum standing standing;
     uint32_t incarnation;
-    bool listed;        /* the last query listed it as available */
-    bool was_listed;    /* some query has listed it */
-    bool extended;      /* listed as an extended client, so it responds to statuses */
+    bool listed;        /* the last subscriber query listed the member as available */
+    bool was_listed;    /* some subscriber query has listed the member */
+    bool extended;      /* listed as an extended client, so it responds to status frames */
     bool is_notified;   /* see LISTED_NOTIFIED */
     bool is_original;   /* listed as silent, with an offer that is older than the feed */
     bool wants_start;   /* its last ACK had the flag UNPLACED */
-    bool is_placing;    /* its start position awaits the response to a status */
+    bool is_placing;    /* its start position is open until it responds to a status frame */
     uint64_t since;     /* when the publisher learned of this subscriber */
     uint64_t absent_at; /* since when queries have not listed it; NEVER while they do */
     uint64_t next;      /* the member has received everything before this position */
     uint64_t frame;     /* number of the frame that contains `next` */
     unsigned room;      /* receive window, in frames */
     uint64_t rtt;       /* minimum RTT; 0 if not measured */
-    bool was_behind;    /* it lacked frames at the last review of the members */
+    bool was_behind;    /* the member lacked frames at the last check (feed.reviewed_at) */
     uint64_t stuck;     /* time for which it has been behind without progress */
     uint64_t debt;      /* total time for which it has delayed the other members; decays */
     bool must_respond;  /* poll it at `ask_at` even if it is not behind */
     uint64_t ask_at, wait;
-    unsigned asks; /* statuses sent to it while it was UNHEARD */
+    unsigned asks; /* status frames sent to the member while it was UNHEARD */
     /* Congestion window in frames, and ACKed frames that count towards its next increase. */
     unsigned window, growth;
     uint64_t recovery; /* losses before this position have already shrunk the window; 0 if none */
     uint64_t lead;     /* frames by which the feed may exceed this member's window, or PASSED */
-    uint64_t blame;    /* recent time for which it kept most others idle; leads to a bypass */
-    bool has_filled;   /* it has filled the history in this burst, so `blame` does not grow */
-    /* Frame numbers as of the last review: the first frame that must wait for this member, and the
-     * frame up to which the member uses at most a fifth of its window. */
+    /* Recent time for which this member blocked the feed while most others were idle. Too much of
+     * it gets the member bypassed (see PASSED). */
+    uint64_t blame;
+    /* The frames that this member lacks have filled the history during the current burst, so
+     * `blame` does not grow. */
+    bool has_filled;
+    /* Frame numbers as of the last check of the members. `limit` is the first frame that must wait
+     * for this member. Up to `idle_until`, the member uses at most a fifth of its window. */
     uint64_t limit, idle_until;
     /* The member counts as alive until a query made at or after this time. 0 if the last query did
      * not list it. */
     uint64_t expected_until;
-    uint64_t known_frames;       /* frames announced by the latest status to which it responded */
+    uint64_t known_frames;       /* frame count in the latest status that the member has ACKed */
     uint64_t heard_at, moved_at; /* times of its last ACK, and of its last ACK with progress */
-    uint64_t responded_at;       /* send time of the latest status to which it responded */
+    uint64_t responded_at;       /* send time of the latest status that the member has ACKed */
     uint64_t keepalive_at;       /* when it was last sent a keepalive status */
 
-    struct gap gaps[RETAINED_GAPS]; /* first gaps of its last ACK; unused ones end at 0 */
+    /* The first gaps in its last ACK; `until` is 0 in unused entries. */
+    struct gap gaps[RETAINED_GAPS];
     uint64_t repair_at; /* repairs wait until then; 0: no wait; NEVER: they wait for the pacer */
-    uint64_t counted;   /* first copies before this position are counted in the pacer */
-    uint64_t gathered;  /* gaps before this position have already waited for other members' ACKs */
+    /* Original transmissions before this position are already counted in the pacer as arrived or
+     * lost. */
+    uint64_t counted;
+    uint64_t gathered; /* gaps before this position have already waited for other members' ACKs */
 
-    /* A repair round lasts until the member responds to the status behind the retransmissions. */
+    /* A repair round is a series of retransmissions followed by a status frame. The round lasts
+     * until the member ACKs that status. */
     uint64_t repaired; /* position up to which this round has retransmitted; 0 if no round */
     uint32_t repaired_stamp;
-    uint64_t repaired_at;   /* send time of the round's first frame */
-    bool shares_repairs;    /* this round goes to the capability */
-    unsigned retransmits;   /* frames retransmitted in this round */
-    unsigned tries;         /* rounds without progress */
-    unsigned longest;       /* size of the largest padded status received during those rounds */
-    uint64_t narrow_until;  /* not bypassed earlier, because padded statuses did not reach it */
+    uint64_t repaired_at; /* send time of the round's first frame */
+    bool shares_repairs;  /* this round's retransmissions go to all subscribers */
+    unsigned retransmits; /* frames retransmitted in this round */
+    unsigned tries;       /* rounds without progress */
+    unsigned longest;     /* size of the largest padded status received during those rounds */
+    /* The member is not bypassed before this time, because padded status frames did not reach
+     * it. */
+    uint64_t narrow_until;
     unsigned restarts;      /* reassembly restarts of the fragmented message at `next` */
     uint64_t retransmitted; /* frames before this position count as retransmitted once */
     uint64_t paid_until;    /* token bucket for its further retransmissions; see spend() */
@@ -193,7 +207,9 @@ struct feed {
     struct timer timer;
     ph_address to;
     uint32_t id;
-    uint8_t priority;      /* for statuses: the highest since all messages were last confirmed */
+    /* Priority of status frames: the highest message priority since all messages were last
+     * confirmed. */
+    uint8_t priority;
     uint64_t conversation; /* conversation id for messages that name none */
     uint64_t began_at;
 
@@ -207,7 +223,7 @@ struct feed {
     size_t history_size;
     /* Numbers of the oldest frame in `history`, and of the next frame. */
     uint64_t first_frame, frames;
-    /* Send times of the newest frame, and of the newest forgotten one. */
+    /* Send times of the newest frame, and of the newest frame that was dropped from the history. */
     uint64_t sent_at, dropped_at;
 
     struct member* members; /* sorted by id */
@@ -215,38 +231,46 @@ struct feed {
     bool listing, has_list;
     bool was_list_retried;            /* the open query was retried ahead of its own timer */
     size_t listed_count, list_length; /* available subscribers, and all entries */
-    uint64_t listing_at, listed_at;   /* when the last query began; when one last had a result */
-    uint64_t listed_frames;           /* `frames` at `listing_at` */
-    unsigned dense;   /* frames since `listing_at` that followed another within 1 ms */
-    uint64_t long_at; /* when a long message last began */
+    /* When the last subscriber query began, and when a query last returned a result. */
+    uint64_t listing_at, listed_at;
+    uint64_t listed_frames; /* `frames` at `listing_at` */
+    unsigned dense;         /* frames since `listing_at` that followed another within 1 ms */
+    uint64_t long_at;       /* when a long message last began */
 
     uint64_t listing_position; /* `unsent.position` at `listing_at` */
     /* `listing_at` and `listing_position` of the last successful query. */
     uint64_t covered_at, covered;
-    uint64_t verified_frames; /* `listed_frames` of the last result from a settled router */
+    /* `listed_frames` of the last result that the router did not flag as unsettled (possibly
+     * incomplete). */
+    uint64_t verified_frames;
     uint64_t unverified_at; /* when a list from an unsettled router last reset `verified_frames` */
     uint64_t confirmed;     /* position; all live subscribers know of the messages before it */
     uint64_t flush_until;   /* position; the end of the messages at the last flush */
     uint64_t watch_until;   /* until then, queries look for absent subscribers that return */
     uint64_t progress_at;   /* when a subscriber last appeared or confirmed something */
-    bool had_subscribers;   /* keep the numbering, so that subscribers can count a later gap */
+    /* The feed has had subscribers, so its message numbering is kept: they can then count the
+     * messages in a later gap. */
+    bool had_subscribers;
     bool unconfirmed;       /* a live subscriber may not know of all frames */
     uint64_t failed_frames; /* `frames` when the application was last told of `unconfirmed` */
 
-    /* What the last review of the members has found. */
+    /* Results of the last scheduled check (review) of the members. */
     uint64_t reviewed_at, review_at;
     uint64_t limit;  /* the number of the first frame that must wait */
-    uint64_t needed; /* the first frame that a member that keeps up lacks */
+    uint64_t needed; /* the first frame that some member in the state KEEPS_UP lacks */
     /* The next three are minimums over the members that set the pace: those that keep up and are
      * not bypassed. */
     uint64_t slowest; /* member.frame + member.lead */
     unsigned window;  /* congestion window, in frames */
     unsigned allowed; /* window_for(), which includes the receive and fan-out windows */
-    uint64_t waited;  /* time since the last frame in which only some have held the feed back */
+    /* Time since the last frame for which some, but not all, of these members have blocked the
+     * feed. */
+    uint64_t waited;
     /* Members that set the pace, and how many of them block the next frame. */
     size_t pacing, holding_back;
     size_t unheard;
-    size_t basic; /* UNHEARD subscribers that would take a retransmission for a new message */
+    /* UNHEARD basic clients, which would mistake a retransmission for a new message. */
+    size_t basic;
     uint64_t unheard_at; /* when the newest UNHEARD subscriber was listed */
     bool has_laggards;   /* a subscriber that does not keep up may need the history */
     bool is_repairing;   /* a live member lacks frames, and has room for them */
@@ -256,10 +280,11 @@ struct feed {
     uint64_t paid_until; /* token bucket for retransmissions that all members share; see spend() */
     uint64_t furthest;   /* the highest position that a member has confirmed */
     uint64_t poll_at;    /* next poll, under congestion, for a frame that no member has confirmed */
-    uint64_t voided;     /* end position of the last message that was voided for a member */
+    /* End position of the last message that a member was told to skip. */
+    uint64_t voided;
     uint64_t left_out_below; /* TLV_LEFT_OUT errors for lower message numbers are already counted */
     uint64_t tells_at; /* when the application may next be told that subscribers were left out */
-    uint64_t direct_until; /* with a large fan-out, paces frames to single members */
+    uint64_t direct_until; /* token bucket for unicast frames; see feed_admit_unicast() */
     unsigned fan_out_window;
     unsigned unmarked; /* frames since the last one with WANTS_ACK */
     unsigned run;      /* frames since the last pause */
@@ -274,14 +299,15 @@ struct feed {
     uint64_t old_router_until;
 
     struct paced_flow paced; /* paces repairs, and new frames only with `paces_new_frames` */
-    bool paces_new_frames;   /* the last loss was before the fan-out */
+    bool paces_new_frames;   /* the last lost frame seems to have reached no subscriber */
     unsigned payload_bytes;  /* moving average of the payload per frame */
-    /* Positions of first copies. Some member's ACK has shown the frame before each position as
-     * received, or as lost. */
+    /* Positions up to which original transmissions are counted as arrived, and as lost, from the
+     * ACK of any member. */
     uint64_t arrived_until, lost_until;
     uint64_t lost_from;      /* position at which the latest loss in an ACK starts */
-    uint64_t unshared_until; /* a frame number; paced repairs before it go to single members */
-    size_t next_repaired;    /* the index of the member that goes first in the pacer's next turn */
+    uint64_t unshared_until; /* paced repairs of frames below this number go to single members */
+    /* Index of the member whose repairs go first when the pacer next lets this feed send. */
+    size_t next_repaired;
 
     bool hurried;        /* the application waits until all messages are confirmed */
     bool has_same_trace; /* the last two messages have the same trace context, or none */
@@ -290,7 +316,7 @@ struct feed {
 /* The frame allowance that all feeds share after a rate limit. See feeds/feed_budget.c. */
 struct feed_budget {
     uint64_t period; /* number of the current period */
-    /* Frames: in this period, in the last one, and the limit. */
+    /* Frames sent in this period, frames sent in the previous period, and the limit per period. */
     uint64_t used, used_before, allowance;
     bool was_full;           /* the previous period used up its allowance */
     uint64_t safe_allowance; /* `allowance` as set by the last refusal */
@@ -330,13 +356,14 @@ enum {
     TOLERATED_MS = 50, /* a member may delay the others this long without adding to its `debt` */
     UNHEARD_MS = 200,  /* a subscriber without an ACK for this long probably never sends one */
     LAZY_MS = 300,     /* within this time, a subscriber sends an ACK without being polled */
-    QUIET_MS = 20,     /* silence after a burst until the members that lack its end are polled */
+    QUIET_MS = 20, /* idle time after a burst before members that lack its last frames are polled */
     RTT_MAX_MS = 250,  /* upper bound on the RTT assumed for a member */
     ROUND_WAIT_MS = 5, /* pause between repair rounds that brought no progress */
     POLL_MAX_MS = 250, /* longest interval between polls of a member that the feed waits for */
     FEED_BURST = 8,
     FAN_OUT_WINDOW_MIN = 8,
-    FAN_OUT_ROUND_MS = 40, /* how long the copies of one window may occupy a router */
+    /* Longest time that a router should need to copy one window of frames to all subscribers. */
+    FAN_OUT_ROUND_MS = 40,
 };
 
 static inline struct sent* sent_frame(const struct feed* feed, uint64_t number) {
@@ -383,8 +410,8 @@ static inline uint64_t timeout_for(const struct feed* feed, const struct member*
            spread_of(subscriber_count(feed));
 }
 
-/* Takes `cost` from a token bucket of size `credit`, both as times. `*paid_until` is when the
- * bucket is full again. Returns false if it is empty. */
+/* Takes `cost` from a token bucket of size `credit`; both are durations. `*paid_until` is the time
+ * at which the bucket is full again. Returns false if the bucket is empty. */
 static inline bool spend(uint64_t* paid_until, uint64_t cost, uint64_t credit, uint64_t now) {
     if (*paid_until >= now + credit) {
         return false;
@@ -410,14 +437,14 @@ static inline bool feed_admit_unicast(struct feed* feed, unsigned burst, uint64_
     return true;
 }
 
-/* A router of an earlier release drops a frame for over 64 subscribers, and says so only if
- * asked. */
+/* A router of an earlier release drops a frame for more than 64 subscribers, and reports that only
+ * if the frame has WANT_ERROR. */
 static inline bool may_exceed_old_limit(const struct feed* feed) {
     return feed->unheard > 64;
 }
 
 /* Whether an agent may be treated as a subscriber. Any agent can send an ACK, so only the router's
- * list shows that it may know of the feed. */
+ * subscriber list shows that the agent is entitled to the feed. */
 static inline bool may_listen(const struct feed* feed, const struct member* member) {
     return member->was_listed || !feed->has_list;
 }
@@ -434,14 +461,14 @@ struct stock {
     struct link ranks[STOCK_RANKS]; /* stock_quota lists, indexed by the logarithm of the amount */
 };
 
-/* How much of a stock one publisher uses. */
+/* How much of a shared resource (enum feed_stock) one publisher uses. */
 struct stock_quota {
     struct link link;
     size_t amount;
     struct link subscriptions; /* stock_part of each subscription, the longest idle first */
 };
 
-/* How much of a stock one subscription uses. */
+/* How much of a shared resource (enum feed_stock) one subscription uses. */
 struct stock_part {
     struct link link;
     size_t amount;
@@ -449,7 +476,7 @@ struct stock_part {
 
 /* Counts the publishers or feeds that recently sent bursts. They divide the receive window. */
 struct bursts {
-    uint64_t period;   /* counts tenths of a second */
+    uint64_t period;   /* number of the current 100 ms period */
     unsigned count[2]; /* in this period, and in the one before */
 };
 
@@ -505,7 +532,7 @@ struct subscription {
     uint64_t step_at;      /* when `partial` began, or last grew by another sixteenth */
     bool was_slow;         /* `partial` was evicted for growing too slowly */
     uint64_t missed;       /* messages missed since the last one given to the application */
-    uint64_t untold;       /* missed messages that wait for their event */
+    uint64_t untold;       /* missed messages not yet reported in an event */
 
     uint64_t heard_at, ack_at, reminded_at;
     uint64_t period;            /* bursts.period in which this feed was last counted */
@@ -533,7 +560,7 @@ struct subscriptions {
     uint64_t missed;
     unsigned events; /* EVENT_MISSED events queued since the application last took all events */
     struct bursts senders;
-    /* When the agent last had an outage, no router, or one that was cut off. */
+    /* When the agent last had an outage, had no router, or had a router that was cut off. */
     uint64_t isolated_at;
     uint64_t released_at; /* all forgotten feeds were last heard before this time */
 };

@@ -60,7 +60,7 @@ struct job {
     enum job_stage stage;
     uint32_t capability; /* capability_digest(); 0 if the request is for the agent's id */
     struct link in_stage, in_order;
-    /* Message before the request in the inbox; invalid if that is first. */
+    /* The message before this request in the inbox; invalid if the request is the first. */
     struct stored* predecessor;
     struct order* order; /* the sequence whose `jobs` list has `in_order`, or NULL */
     uint32_t seq;
@@ -119,7 +119,9 @@ struct block {
     size_t header_bytes;       /* size of the headers behind the data of the block's only message */
     uint64_t missed;           /* pub/sub messages missed before the block's first message */
     struct trace trace;
-    size_t in_a_row; /* this many leading messages are adjacent in the inbox; none is a request */
+    /* Number of messages at the start of the block that are adjacent in the inbox; 0 if the block
+     * has a request. */
+    size_t in_a_row;
     size_t weight;   /* bytes of memory; in the inbox, the amount charged per message */
     bool was_served; /* inbox.serves_id when the block entered the inbox */
     uint8_t priority;
@@ -179,5 +181,7 @@ struct stream {
 #define PH_INBOX_MAX (64 << 20)
 #endif
 
-/* The inbox has two accounts with separate limits. See account_of() in common/round_robin.c. */
+/* The inbox has two accounts with separate limits: one for messages that handlers serve, and one
+ * for messages to the agent's id that no handler serves. See account_of() in
+ * common/round_robin.c. */
 enum { FOR_HANDLERS, FOR_RECEIVE, ACCOUNTS };

@@ -4,7 +4,7 @@
 
 #include "protocol/base/containers.h"
 
-/* A number of frames that fades with time. */
+/* A frame count that decays over time. */
 struct fading_count {
     double frames;
     uint64_t at;
@@ -18,7 +18,9 @@ struct paced_flow {
     uint64_t joined_at;            /* frames sent before this time were not paced */
     struct fading_count delivered; /* frames delivered in about the last RTT */
     unsigned clean;                /* frames that have arrived since its last loss */
-    unsigned departures; /* times it left the pacer; each doubles the `clean` needed to leave */
+    /* How often the flow has left the pacer. Each time doubles the `clean` count needed to leave
+     * again. */
+    unsigned departures;
     bool is_feed;
     bool has_many_receivers; /* each receiver has its own window for repairs */
 };
@@ -34,7 +36,7 @@ struct pacer {
     uint64_t decreased_at; /* losses of earlier frames do not lower the window again */
     uint64_t departed_at;  /* when a flow last left the pacer */
 
-    /* What the recent frames show. */
+    /* Statistics of recent frames. */
     double queued, lossy; /* moving averages: fractions of frames that met a queue, or were lost */
     struct fading_count delivered;       /* frames delivered in about the last RTT */
     struct fading_count arrived, lost;   /* frame copies, in about the last four RTTs */
@@ -42,7 +44,7 @@ struct pacer {
     uint64_t losing_since, last_loss_at; /* first and latest loss of the current series */
     unsigned losing_flows;               /* flows with a loss in the current series */
 
-    struct link waiting;             /* flows, in the order of their turns */
-    const struct paced_flow* holder; /* flow whose turn it is; compared, never dereferenced */
-    unsigned round_left;             /* frames that `holder` may still send in its turn */
+    struct link waiting;             /* flows that wait to send, in round-robin order */
+    const struct paced_flow* holder; /* flow that may send now; compared, never dereferenced */
+    unsigned round_left; /* frames that `holder` may still send before the next flow is served */
 };

@@ -29,14 +29,16 @@ struct batch {
 struct flow {
     /* Used in the path of a capability. */
     uint64_t last_at, count; /* current stream of messages: time of the latest, and their number */
-    uint64_t leads;          /* leads of the current stream that providers have ACKed */
+    uint64_t leads; /* batch groups of the current stream whose first message (lead) was ACKed */
     /* Until these times, all messages or traced messages are sent without batching. */
     uint64_t alone_until, traced_alone_until;
     size_t overdue; /* number of overdue leads */
     /* Used in the path of an agent. */
     uint32_t batches_of;  /* the agent's incarnation that accepts batches for its capabilities */
     bool has_acked_batch; /* the agent has ACKed such a batch */
-    bool has_led; /* the agent has sent a lead, so ACKs to it say that batches are accepted */
+    /* The agent has sent the first message of a batch group, so ACKs to it say that batches are
+     * accepted. */
+    bool has_led;
     /* The agent has sent a trace context, so ACKs to it have ACCEPTS_TRACED_BATCHES. */
     bool has_traced;
     uint32_t traced_batches_of; /* the agent's incarnation that has sent ACCEPTS_TRACED_BATCHES */
@@ -48,7 +50,7 @@ struct flow {
 struct listed {
     ph_id id;
     uint64_t at;
-    bool is_current; /* see next_vanished() */
+    bool is_current; /* the list that next_vanished() is examining includes this provider */
 };
 
 /* The values are those of the wire format. */
@@ -64,11 +66,13 @@ struct departure {
 
 /* Signs that messages to a capability are lost. See transport/outage.c. */
 struct outage {
-    bool has_extended;        /* an extended provider has responded */
-    unsigned overdue;         /* messages without an ACK */
-    uint64_t suspected_until; /* applies only while a message is overdue */
+    bool has_extended; /* an extended provider has responded */
+    unsigned overdue;  /* messages without an ACK */
+    /* An outage is suspected until then, but only while a message is overdue. */
+    uint64_t suspected_until;
     uint64_t confirmed_until;
-    uint64_t basic_until; /* a basic provider has responded, which may ignore probes */
+    /* Until then, the capability counts as having a basic provider, which may ignore probes. */
+    uint64_t basic_until;
 };
 
 /* Path MTU discovery: the datagram size of a path, and the probes that test it. */
@@ -97,8 +101,8 @@ struct jumbo {
     uint8_t backoff_step;
 };
 
-/* Maps the ids of a round of size probes to a capability, or of a frame that was sent once, back to
- * the path. */
+/* Maps a conversation id and message id back to a path. Used for path MTU probes to a capability,
+ * and for frames that are sent only once. */
 struct recent {
     ph_id path;
     uint64_t conversation, number;
@@ -138,7 +142,8 @@ struct path {
     uint64_t next_number; /* number for the next frame on this path; starts at 1 */
     unsigned in_flight;   /* frames in flight; a jumbo frame counts as several */
     uint64_t largest_arrived;
-    uint64_t largest_acked; /* the receiver has ACKed every earlier frame that it got */
+    /* The receiver has ACKed every frame with a lower number that it has received. */
+    uint64_t largest_acked;
     /* A frame counts as lost once a frame this many numbers later is ACKed. */
     unsigned reordering;
     unsigned timeouts; /* consecutive RTO expiries */
@@ -147,7 +152,8 @@ struct path {
 
     struct link retained;   /* retained replies to this agent, linked by route.ready */
     unsigned long_retained; /* long retained replies sent since the agent's last ACK */
-    /* No new reply to this agent is retained earlier, because one had to be retransmitted. */
+    /* Until this time, no new reply to this agent enters the state RETAINED, because an earlier
+     * reply had to be retransmitted. */
     uint64_t retransmits_replies_until;
 
     /* The one delivery that is resent while routers refuse the destination. */
@@ -165,7 +171,8 @@ struct path {
     struct departure departure;
     uint64_t gone_since;
     uint64_t closed_at; /* when the agent announced its deregistration (not a lapse), or 0 */
-    /* When the agent last searched for a message here or was unreachable, or 0. */
+    /* When the destination last sent a status probe to this agent, or was unreachable; 0 if
+     * never. */
     uint64_t troubled_at;
     struct listed* listed; /* providers, sorted by id */
     size_t listed_count;

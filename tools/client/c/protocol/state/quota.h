@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What each sender, and each tenant, holds of the agent's limits. */
+/* How much of the agent's limited resources each sender and each tenant uses. */
 #pragma once
 
 #include "protocol/state/message.h"
@@ -27,8 +27,8 @@ struct sums {
 /* Tenants or senders whose messages wait, in the order in which they are served. */
 struct round_robin {
     struct link members;
-    /* The member served last. It moves to the end only before the next turn, behind those that have
-     * joined meanwhile. */
+    /* The member served last. It moves to the end of the list only when the next member is chosen,
+     * so that it goes behind those that have joined meanwhile. */
     struct link* served;
 };
 
@@ -38,7 +38,9 @@ struct tenant {
     struct sums sums;
     struct round_robin round_robin[ACCOUNTS];
     struct link in_round[ACCOUNTS];
-    uint64_t hurried_until; /* shorter stall limit until then: a stream held up the application */
+    /* Until then, the tenant's streamed replies have a shorter stall timeout, because one of them
+     * has blocked the application. */
+    uint64_t hurried_until;
     uint64_t no_streams_until;
     char name[PH_TENANT_BYTES]; /* empty: the agents without a tenant */
 };
@@ -80,9 +82,12 @@ struct sender {
     struct link unacked;              /* jobs whose reply may still replace the request's ACK */
     uint64_t confirmed_at; /* send time of the last ping that its current incarnation ACKed */
     uint64_t no_streams_until;
-    /* Time of its last frame that an access rule against it would have stopped. */
+    /* Time of the sender's last frame that proves its access: a rule that denies the sender would
+     * have stopped that frame. */
     uint64_t authorized_at;
-    bool was_called; /* this agent has called it, so its pings pass under a reply permission */
+    /* This agent has called the sender. The sender's pings then pass as replies, and do not prove
+     * its access. */
+    bool was_called;
 };
 
 enum { CALLER_SILENT_MS = 1000 }; /* a caller that waits pings twice in this time */

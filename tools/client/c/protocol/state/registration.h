@@ -19,9 +19,10 @@ struct heartbeat_schedule {
     uint64_t renewed_at; /* earliest time at which the router can have last renewed the lease */
     uint64_t told;    /* heartbeat interval for idle agents, from the router's last `ack` frame */
     uint64_t beat_at; /* time of the next heartbeat if the agent has work */
-    uint64_t idle_at; /* time of one idle heartbeat, which fixes their phase */
-    uint64_t spread;  /* interval for which `idle_at` was chosen; 0 if none yet */
-    uint64_t busy_at; /* when the next request would be sent if the agent had work */
+    /* Time of one heartbeat while idle; the others are whole intervals away from it. */
+    uint64_t idle_at;
+    uint64_t spread;           /* interval for which `idle_at` was chosen; 0 if none yet */
+    uint64_t busy_at;          /* when the next request would be sent if the agent had work */
     uint64_t restarts_until;   /* a router that is shutting down may be back before this time */
     unsigned silent;           /* consecutive routers that have not responded */
     uint64_t asked_at;         /* send time of the request's first copy, until the first response */
@@ -63,7 +64,7 @@ struct retry_after {
     unsigned router;
     uint64_t at;       /* earliest time for the retry */
     ph_error refusal;  /* latest error that carried a retry time */
-    unsigned times;    /* retry times received from the router that is being asked */
+    unsigned times;    /* number of errors with a retry time from the router that is being asked */
     bool waits;        /* a `register` is scheduled for `at` */
     bool asked_others; /* the other routers were asked */
 };
@@ -99,7 +100,7 @@ struct registration {
     bool shares;     /* `joined` accepts shared datagrams, according to its last `ack` frame */
     /* The router accepts the header bits beside the priority, such as FREE_SLOT. */
     bool takes_marks;
-    bool tells_departures; /* `joined` tells how providers have left */
+    bool tells_departures; /* the router `joined` reports how providers have left */
     uint64_t leave_by;     /* deadline for deregistering; 0 unless the agent is deregistering */
     uint64_t closing_at;   /* when the agent began to deregister */
     bool is_deregister_postponed; /* a busy router's last response postponed the deregister */
@@ -121,14 +122,17 @@ struct registration {
     bool has_wide_path;
     struct router_checks router_checks;
     enum drain_notice drain;
-    bool may_try;     /* the host sends each datagram to the router named for it, so checks work */
-    bool is_checking; /* `router` is asked although `joined` still has the agent */
+    /* The host can send each datagram to the router that the core names, which router checks
+     * require. */
+    bool may_try;
+    /* A router check is testing `router` while the agent stays registered at `joined`. */
+    bool is_checking;
     uint64_t next_at;
     struct retry_after retry_after;
     struct heartbeat_schedule schedule;
     struct slow_link slow_link;
     struct reachability reachability;
-    /* After a long outage, when other agents should have registered again. */
+    /* Time by which other agents should have registered again after a long outage. */
     uint64_t others_back_at;
     uint64_t opened_at;
     uint64_t registered_at; /* when a register was last acknowledged */
@@ -146,8 +150,8 @@ struct listing {
     const ph_provider* providers;
     size_t count;
     bool failed;
-    bool unsettled;      /* the router is unsettled, so the list may be incomplete */
-    bool incomplete;     /* unsettled, and the router has not marked the list as complete */
+    bool unsettled;  /* the router's routes may still be changing, so the list may be incomplete */
+    bool incomplete; /* unsettled, and the router has not marked the list as complete */
     bool lacks_departed; /* the router may not know all providers that have left */
     bool is_narrowed; /* lists only providers that routers may have chosen for one conversation */
 };
@@ -162,7 +166,7 @@ struct offer_change {
     struct offer offer;
 };
 
-/* Changes are numbered from 1; see offer_changes.c. */
+/* Changes to the agent's offers. They are numbered from 1; see offer_changes.c. */
 struct offer_changes {
     uint64_t made;     /* the latest change */
     uint64_t sent;     /* latest change in the current or last registration */
@@ -170,7 +174,8 @@ struct offer_changes {
     uint64_t refused;  /* the pending changes up to this one are retried in groups */
     uint64_t group;    /* the number of changes in the next group */
     bool are_withheld; /* the next registration omits the pending changes */
-    /* A PH_CHANGED covers the changes up to its ticket. In the public API, it must cover all. */
+    /* If set, a PH_CHANGED event covers the changes up to its ticket. Otherwise, as in the public
+     * API, the event must cover all changes. */
     bool has_tickets;
     struct offer_change* log; /* the latest pending changes; empty without tickets */
     size_t logged;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Decides from the condition of two routers whether to move. The client core and posthaste-gate
- * share this rule. */
+/* Decides from the conditions of two routers whether an agent moves from one to the other. The
+ * client core and posthaste-gate share this rule. */
 #pragma once
 
 #include <stdbool.h>

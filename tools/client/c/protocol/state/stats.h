@@ -37,10 +37,12 @@ struct offer_stats {
 /* How a request is counted in the statistics, embedded in its job. */
 struct job_count {
     struct offer_stats* offer; /* NULL: the job is not counted, or no longer */
-    uint64_t started_at; /* once `is_completed`: the end of the duration that is counted so far */
-    uint32_t seen_for;   /* in us after `started_at`: when its handler was last seen to run */
+    /* Start time of the request. Once `is_completed` is set, the time up to which its duration has
+     * been counted. */
+    uint64_t started_at;
+    uint32_t seen_for; /* microseconds from `started_at` until the handler was last seen running */
     bool is_running;
-    bool is_expired, is_cancelled; /* whichever came first */
+    bool is_expired, is_cancelled; /* only the event that came first is set */
     bool is_completed;             /* counted as completed, although its handler may still run */
 };
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Finds the offer under which a request counts, and ends the requests that get no reply. */
+/* Finds the offer under which a request is counted, and ends the counting of requests that get no
+ * reply. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
@@ -7,7 +8,8 @@
 
 enum {
     CACHE_ENTRIES = 128,
-    /* Withdrawn offers with unreported counts; further offers go uncounted. */
+    /* Limit on withdrawn offers with unreported counts. Beyond it, further offers are not
+     * counted. */
     PREVIOUS_OFFERS_MAX = 512,
 };
 

@@ -28,5 +28,5 @@ bool stats_take_response(ph_core* core, const struct frame* frame);
 uint64_t stats_due(ph_core* core);
 /* Sends the final report. Returns when to call it again, or 0 if the agent may deregister. */
 uint64_t stats_finish(ph_core* core);
-/* Sends all that is still unacknowledged, just before a deregister. */
+/* Sends the remaining counts and all unacknowledged reports, just before a deregister. */
 void stats_flush(ph_core* core);

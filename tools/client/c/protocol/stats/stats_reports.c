@@ -18,7 +18,8 @@ enum {
 _Static_assert(PAYLOAD_MAX / (2 + COUNTS_BYTES) == 8, "a router accepts 8 offers in a report");
 
 static const uint64_t kHeartbeat = 1000 * MS;
-static const uint64_t kFinalTry = 25 * MS; /* plus two RTTs: the pause between final reports */
+/* The pause between final reports is this time plus two RTTs. */
+static const uint64_t kFinalTry = 25 * MS;
 static const uint64_t kFinalWaitMax = 500 * MS;
 
 struct stats_report {
@@ -120,8 +121,7 @@ static void collect(struct stats* stats, unsigned window) {
             }
             append_offer(report, offer);
         }
-        if (stats->token == 0 ||
-            has_changed(offer)) { /* a further duration alone causes no report */
+        if (stats->token == 0 || has_changed(offer)) { /* added duration alone causes no report */
             offer->completed = (struct completions){0};
             offer->abandoned = (struct abandonments){0};
         }
@@ -256,5 +256,5 @@ void stats_flush(ph_core* core) {
     stats_fail_running(core);
     collect(&core->stats, FINAL_WINDOW);
     transmit(core);
-    transmit(core); /* there is no time for a retransmission */
+    transmit(core); /* send twice, since there is no time to wait for an ACK */
 }
