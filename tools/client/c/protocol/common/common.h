@@ -10,12 +10,12 @@
 uint64_t siphash_word(const uint64_t key[2], uint64_t word);
 /* An id that others cannot guess. */
 uint64_t random_id(ph_core* core);
-/* Returns a new message id, which is also the ticket of its call. Only the recipient learns it, so
- * no other agent can reply to it or ACK it. It is a positive int64_t, as are the ids that follow it
- * in a batch. */
+/* Returns a new message id, which is also the ticket of its call. Only the recipient learns the id,
+ * so no other agent can reply to the message or ACK it. The id is a positive int64_t, as are the
+ * ids that follow it in a batch. */
 uint64_t next_ticket(ph_core* core);
-/* A random time between 3/4 of `time` and all of it, so that agents that failed together drift
- * apart. */
+/* A random time between 3/4 of `time` and all of it, so that agents that failed together do not
+ * retry together. */
 uint64_t jitter(ph_core* core, uint64_t time);
 /* A random time between 0 and `time`. */
 uint64_t share_of(ph_core* core, uint64_t time);
@@ -30,7 +30,8 @@ static inline size_t header_length(const ph_core* core, size_t tlv_bytes) {
     return HEADER + tag_room(&core->identity, TYPE_MESSAGE) + padded(tlv_bytes);
 }
 
-/* ph_core_output() will return this datagram again, and those that it has returned since. */
+/* Requeues `datagram` and all later datagrams that ph_core_output() has returned, so that it
+ * returns them again. */
 void output_put_back(ph_core* core, const uint8_t* datagram);
 /* Whether a datagram goes to the router that the agent is leaving. */
 bool output_is_for_old_router(const ph_core* core, const uint8_t* datagram);
@@ -41,15 +42,15 @@ void quotas_open(struct quotas* all);
 void sender_open(struct quotas* all, struct sender* sender);
 bool sender_is_idle(const struct sender* sender);
 void sender_close(struct sender* sender);
-/* Assigns the sender, and all that it holds, to the tenant `name`. See inbox_set_tenant(). */
+/* Moves the sender, with its quota usage, to the tenant `name`. See inbox_set_tenant(). */
 void sender_join(ph_core* core, struct sender* sender, const char* name, size_t bytes);
 void quota_take(ph_core* core, struct sender* sender, unsigned kind, size_t amount);
 void quota_return(ph_core* core, struct sender* sender, unsigned kind, size_t amount);
-/* The slow path of quota_admits(), for a resource of which much is in use. */
+/* The slow path of quota_admits(), used above a quarter of `limit`. */
 bool quota_has_room(
     ph_core* core, const struct sender* sender, unsigned kind, size_t amount, size_t limit);
-/* Whether `one` holds at least `by` more than `other`. Across tenants, the tenants' sums are
- * compared. */
+/* Whether `one` holds at least `by` more of the resource `kind` than `other`. If the senders belong
+ * to different tenants, the tenants' totals are compared. */
 bool quota_exceeds(const struct sender* one, const struct sender* other, unsigned kind, size_t by);
 
 static inline bool quota_admits(
@@ -73,7 +74,8 @@ static inline bool all_handlers_run(const ph_core* core) {
 /* --- job_counts.c --- */
 
 /* The next four functions accept a NULL job. */
-/* The job's handler starts or, if `is_running` is false, a binding queues the job again. */
+/* Counts the job as running. If `is_running` is false, counts it as queued, because a language
+ * binding has queued it again. */
 void count_running(struct job* job, bool is_running, uint64_t now);
 /* The handler starts for a request that had no job while it was queued. */
 void count_basic_start(ph_core* core, const struct block* block, struct job* job, uint64_t now);
@@ -88,8 +90,8 @@ void count_rejected(struct job* job, uint64_t now);
 void count_completed(struct job* job, bool failed, uint64_t now);
 /* The job has expired or was cancelled. It counts as running until its handler ends. */
 void count_unwanted(const ph_core* core, struct job* job);
-/* Like count_unwanted(), but also completes the job, just before a stats report. A handler that
- * hangs must not keep its failure from the router. */
+/* Like count_unwanted(), but also counts the job as completed. Called just before a stats report,
+ * so that the router learns of the failure even if the handler hangs. */
 void count_overdue(const ph_core* core, struct job* job);
 
 /* --- job_stages.c --- */
@@ -97,7 +99,8 @@ void count_overdue(const ph_core* core, struct job* job);
 void job_set_stage(ph_core* core, struct job* job, enum job_stage stage);
 /* The caller's oldest queued job, or NULL. */
 const struct job* queue_head(const struct sender* caller, unsigned account);
-/* The queue status, which ACK frames to this caller carry as their message id. */
+/* Returns the queue status, which ACK frames to this caller carry as their message id: the id of
+ * the caller's oldest queued request, NONE_QUEUED or QUEUE_NOT_TOLD. */
 uint64_t queue_status(const ph_core* core, const struct sender* caller);
 
 static inline uint16_t queue_flags(const ph_core* core) {
@@ -117,24 +120,26 @@ static inline bool pacer_is_active(const ph_core* core) {
 
 /* The pacer's RTT in microseconds, including the time that a receiver may take for its ACK. */
 double pacer_rtt(const ph_core* core);
-/* Whether the flow's frames wait for the pacer. */
+/* Whether the pacer controls when the flow's frames are sent. */
 bool pacer_covers(const ph_core* core, const struct paced_flow* flow);
-/* False: the flow must wait until pacer_next_round() returns it. */
+/* Whether the flow may send now. If not, it must wait until pacer_next_round() returns it. */
 bool pacer_allows(ph_core* core, struct paced_flow* flow);
 void pacer_sent(ph_core* core, const struct paced_flow* flow, unsigned frames);
-/* Starts the next waiting flow's turn and returns that flow. NULL if no turn is due. */
+/* Returns the next waiting flow, which may now send one round (a short burst) of frames. NULL if no
+ * flow waits, or the rate allows no round yet. */
 struct paced_flow* pacer_next_round(ph_core* core);
 uint64_t pacer_due(const ph_core* core);
 /* Adds an RTT sample of the flow. `least` is the flow's minimum RTT. */
 void pacer_sample(ph_core* core, struct paced_flow* flow, double rtt, double least);
-/* A pub/sub frame counts once in `frames`, and for each subscriber in `copies`, as its losses do.
- */
+/* Reports delivered frames. `frames` counts a pub/sub frame once, and `copies` counts it once per
+ * subscriber. pacer_lost() counts in the same way. */
 void pacer_arrived(ph_core* core, struct paced_flow* flow, unsigned frames, unsigned copies);
 /* `sent_at` is the send time of the last lost frame. */
 void pacer_lost(
     ph_core* core, struct paced_flow* flow, unsigned frames, unsigned copies, uint64_t sent_at);
-/* After an RTO, the flow joins a running pacer. Its peer may only have paused, so only the first
- * timeout in a row counts as a loss, and only while other frames meet a queue. */
+/* Reports an RTO. An active pacer starts to pace the flow. The peer may only have paused, so only
+ * the first timeout in a row (`is_first`) counts as a loss, and only while RTTs show queueing
+ * delay. */
 void pacer_timed_out(ph_core* core, struct paced_flow* flow, uint64_t sent_at, bool is_first);
 
 /* --- round_robin.c --- */
@@ -148,11 +153,11 @@ void inbox_set_tenant(ph_core* core, struct sender* sender, const char* name, si
 bool inbox_has_next(ph_core* core, unsigned account);
 /* Whether a message of a sender other than `but` waits only for a handler. */
 bool inbox_has_others(ph_core* core, const struct sender* but);
-/* Takes the next batch of messages. It counts against the limits until the next call, or until
- * inbox_settle(). */
+/* Takes the next batch of messages. The batch counts against the inbox limits until the next
+ * inbox_take() or inbox_settle(). */
 struct stored_list inbox_take(ph_core* core, unsigned account, size_t most, uint64_t now);
 void inbox_settle(ph_core* core, unsigned account);
-/* Both functions need a queued job. inbox_remove() frees its message. */
+/* Both functions need a job in the stage JOB_QUEUED. inbox_remove() frees the job's message. */
 bool inbox_may_remove(const ph_core* core, const struct job* job);
 void inbox_remove(ph_core* core, struct job* job);
 /* Empties the inbox of a closing agent. */
@@ -216,7 +221,8 @@ bool core_event(ph_core* core, const ph_event* event);
 bool core_event_with(ph_core* core, const ph_event* event, const struct event_detail* detail);
 /* Moves the oldest event to `taken`. False if there is none. */
 bool core_take_event(ph_core* core, struct queued* taken);
-/* For a binding: the text with which a router has just given this error. Else NULL. */
+/* Returns the error text of the router's error frame that is being handled. NULL unless that frame
+ * reports `error` with a text, and a language binding uses the core. */
 ph_message* reason_for(const ph_core* core, ph_error error);
 
 /* --- receipts.c --- */
@@ -236,7 +242,8 @@ void receipts_tell(ph_core* core,
 struct stream* stream_new(ph_core* core, uint64_t ticket);
 struct stream* stream_find(const ph_core* core, uint64_t ticket);
 void stream_delete(ph_core* core, struct stream* stream);
-/* Returns OVERLOADED, and remembers the part, while too many parts wait. Otherwise PH_OK. */
+/* If the stream's buffer of unread parts is full, records the ids of `part` in `stream->refused`
+ * and returns OVERLOADED. Otherwise returns PH_OK. */
 ph_error stream_refusal(struct stream* stream, const struct frame* part);
 void stream_add(ph_core* core, struct stream* stream, ph_message* part);
 void streams_close(ph_core* core);

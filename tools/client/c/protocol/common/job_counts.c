@@ -66,7 +66,8 @@ void count_rejected(struct job* job, uint64_t now) {
     }
 }
 
-/* A later call adds only the further duration, so that the mean stays right. */
+/* A repeated call adds only the time since the previous call, so that the mean duration stays
+ * correct. */
 void count_completed(struct job* job, bool failed, uint64_t now) {
     if (!is_counted(job) || !job->count.is_running) {
         return;
@@ -94,7 +95,8 @@ void count_end(struct job* job, bool failed, uint64_t now) {
     count_discard(job, now);
 }
 
-/* The application may still skip a request of its current batch. */
+/* Whether the job is in the batch of messages that the application is processing. The application
+ * may still skip such a request. */
 static bool is_in_current_batch(const ph_core* core, const struct job* job) {
     const struct account* const inbox = &core->inbox.account[job->account];
     return inbox->loans != 0 && job->count.started_at == inbox->taken_at;
@@ -114,7 +116,7 @@ void count_unwanted(const ph_core* core, struct job* job) {
     if (has_handler(core, job)) {
         const uint64_t running_for = core->now - min_u64(core->now, job->count.started_at);
         job->count.seen_for = (uint32_t)min_u64(running_for, UINT32_MAX);
-    } else { /* nothing tells when a C application frees a request without a reply */
+    } else { /* the core is not told when a C application frees a request without a reply */
         count_end(job, false, is_first ? core->now : job->count.started_at + job->count.seen_for);
     }
 }

@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Tracks how far each accepted request is, and what its caller is told of the queue. */
+/* Tracks the stage of each accepted request, and computes the queue status for its caller. */
 #include "protocol/common/common.h"
 
-/* The queue status names a request after this wait. A free slot takes it sooner. */
+/* The queue status reports a request only after it has been queued for this long. If a handler is
+ * free, the request starts sooner. */
 static const uint64_t kQueued = 1 * MS;
 static const uint64_t kFastQueue = 1000 * MS;   /* replaces kQueued in a queue that moves fast */
 static const uint64_t kMissesLast = 60000 * MS; /* a longer gap resets queue_timeout.misses */
 
-/* Counts a missed deadline only if the request was queued for over half its time, since a queue
- * timeout does not help a slow handler. */
+/* Counts a missed deadline only if the request spent over half of its time limit in the queue,
+ * since a queue timeout does not help a slow handler. */
 static void note_missed_deadline(ph_core* core, const struct job* job) {
     struct queue_timeout* const state = &core->queue_timeout;
     if (job->stage == JOB_QUEUED ||
@@ -59,8 +60,8 @@ const struct job* queue_head(const struct sender* caller, unsigned account) {
     return list_is_empty(jobs) ? NULL : CONTAINER_OF(jobs->next, struct job, in_stage);
 }
 
-/* Whether requests start at 1,000 per second or more. Starts since the last review count too, since
- * the ACKs of a burst leave before the next review. */
+/* Whether requests start at 1,000 per second or more. Starts since the last periodic queue check
+ * (`looked_at`) count too, since the ACKs of a burst are sent before the next check. */
 static bool is_fast_queue(const struct backlog* all, uint64_t now) {
     return (all->moves_fast && now < all->looked_at + QUEUED_MS * MS) ||
            (all->started > 1 && all->started * MS >= now - all->looked_at);

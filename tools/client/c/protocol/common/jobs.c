@@ -7,7 +7,7 @@
 enum {
     AHEAD_BYTES_MAX = 8 << 20, /* reply bytes that a job may buffer ahead of its caller */
     TIDY_FIRST = 1024,
-    /* The oldest jobs are forgotten to stay below this; they get no reply anyway. */
+    /* The oldest jobs are forgotten to keep the job count below this; they get no reply anyway. */
     JOBS_MAX = 800000,
 };
 
@@ -40,8 +40,9 @@ void job_drop_collected(ph_core* core, struct job* job) {
     }
 }
 
-/* Beyond its caller's quota, a stream goes on one part at a time. Concatenated parts leave only at
- * the end, so the oldest such reply must go on, and so must one that holds up other callers. */
+/* Once the caller's quota of reply bytes is used up, a streamed reply continues one part at a time.
+ * A reply whose parts are concatenated is sent only when complete, so the caller's oldest such
+ * reply must always continue, and so must a reply that blocks other callers. */
 bool job_has_room(ph_core* core, const struct job* job) {
     if (job->caller != NULL && !job->takes_parts &&
         (job->runs_ahead || job->caller->owed.next == &job->owed)) {
@@ -102,8 +103,8 @@ void job_cancel(ph_core* core, struct job* job) {
     }
 }
 
-/* A basic caller's job has no deadline. If it only carries the priority, it may be forgotten: a
- * later reply is still sent, with normal priority. */
+/* Whether the job of a basic caller, which has no deadline, may be forgotten. That is so if the job
+ * is old and only stores the priority: a later reply is still sent, with normal priority. */
 static bool is_dispensable(const ph_core* core, const struct job* job, uint64_t now) {
     return !core->for_binding && !job->extended && job->collected == NULL &&
            now >= job->came_at + IDLE_TIMEOUT_MS * MS;
@@ -114,8 +115,8 @@ bool job_is_dropped(const ph_core* core, const struct job* job) {
            atomic_load(&job->holders) == 1 && !job->is_held;
 }
 
-/* Forgets finished jobs. A job that the application still has is kept, so that a late reply is
- * dropped. So is a recalled one, for as long as its caller may ask again. */
+/* Forgets finished jobs. A job that the application still holds is kept, so that a late reply is
+ * dropped. A recalled job is kept for as long as its caller may repeat the recall. */
 static void tidy(ph_core* core, uint64_t now) {
     struct arrivals* const all = &core->arrivals;
     for (struct link *at = all->jobs_by_age.next, *next; at != &all->jobs_by_age; at = next) {

@@ -49,8 +49,8 @@ size_t ph_core_output(ph_core* core, const uint8_t** datagram) {
     uint8_t* const next = out->bytes + out->taken;
     const size_t length = datagram_length(next);
     next[6] &= (uint8_t)~SHARED; /* output_put_back() may have left this bit set */
-    /* Every `ack` frame renews or ends the router's agreement to shared datagrams, so each request
-     * offers them again. */
+    /* Every `ack` frame renews or ends the router's agreement to put several frames in one
+     * datagram, so each registration, heartbeat and stats report repeats the offer. */
     if (out->offers_sharing &&
         (next[3] == TYPE_REGISTER || next[3] == TYPE_HEARTBEAT || next[3] == TYPE_STATS_REPORT)) {
         const bool accepts = out->accepts_padding && next[3] != TYPE_REGISTER;

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Paces the flows that lose frames on a shared link. Each flow has a window of its own, but that
- * has a floor, so many flows, or many agents, would overload a link for as long as they send. The
- * pacer counts no frames in flight, so a silent peer blocks nobody. */
+/* Paces the flows that lose frames on a shared link. Each flow has its own congestion window, but
+ * that window has a minimum size, so many flows, or many agents, would overload a link for as long
+ * as they send. The pacer counts no frames in flight, so a silent peer blocks no other flow. */
 #include "protocol/common/common.h"
 
 enum {
     LOSING_FLOWS = 3, /* flows with losses that start the pacer; fewer rely on their own windows */
     EVIDENCE = 8,     /* with fewer lost frames than this, the loss rate means little */
-    ROUND_FRAMES_MAX = 16, /* frames in one flow's turn */
-    /* Frames without loss or queueing after which a flow leaves, so that slow peers do not hold
-     * back a fast one. */
+    ROUND_FRAMES_MAX = 16, /* limit on the frames that one flow sends per round */
+    /* A flow is no longer paced after this many frames without loss or queueing delay, so that slow
+     * peers do not hold back a fast one. */
     CLEAN_TO_LEAVE = 32,
     DEPARTURES_MAX = 6,
     SMALL_WINDOW = 3,
@@ -23,9 +23,11 @@ static const uint64_t kSeriesGap = 200 * MS;
 static const double kAckDelay = 1 * MS;
 static const double kCredit = 1 * MS; /* unused sending time that may be spent in one burst */
 static const double kWindowMin = 1.0 / 16, kPauseMax = 250 * MS;
-static const double kDecrease = 0.7, kIncrease = 0.5; /* as for a single flow */
+/* Multiplicative decrease and additive increase of the window, as for a single flow. */
+static const double kDecrease = 0.7, kIncrease = 0.5;
 static const double kFastIncrease = 0.25;
-static const double kLossy = 0.2; /* without a queue, a lower loss rate counts as random loss */
+/* Without queueing delay, a loss rate below this counts as random loss, not as congestion. */
+static const double kLossy = 0.2;
 
 static double smaller(double a, double b) {
     return a < b ? a : b;
@@ -44,7 +46,8 @@ static double count(struct fading_count* count, double added, double span, uint6
     return count->frames += added;
 }
 
-/* Timeouts reveal losses later than ACKs reveal arrivals, so the span covers an RTO. */
+/* Returns the time over which losses and arrivals are averaged. It covers an RTO, because timeouts
+ * reveal losses later than ACKs reveal arrivals. */
 static double evidence_span(const ph_core* core) {
     return 4 * pacer_rtt(core) + TIMEOUT_MIN;
 }
@@ -107,7 +110,8 @@ void pacer_sample(ph_core* core, struct paced_flow* flow, double rtt, double lea
     pacer->queued += (is_queued - pacer->queued) / (pacer->window < 3 ? 2 : 4);
 }
 
-/* A small window gets few ACKs, so each one without a loss counts for more than the one before. */
+/* Grows the window for one delivered frame. A small window gets few ACKs, so its increment rises
+ * with the number of frames since the last loss. */
 static void grow(struct pacer* pacer, double delivered) {
     const double window = pacer->window;
     const bool has_room = pacer->queued < 0.5;
@@ -123,8 +127,9 @@ static void grow(struct pacer* pacer, double delivered) {
     }
 }
 
-/* A flow without losses goes back to its own window. It rejoins with its next loss, unless it has
- * become much faster than the pacer, and so cannot be on the same link. */
+/* Stops pacing a flow that has no losses, so that only its own window limits it. The flow is paced
+ * again after its next loss, unless it has become much faster than the pacer's rate, and so cannot
+ * be on the same link. */
 static void release_if_clean(ph_core* core, struct paced_flow* flow) {
     struct pacer* const pacer = &core->pacer;
     if (flow->clean >= (unsigned)CLEAN_TO_LEAVE << flow->departures && pacer->losing_flows > 1 &&
@@ -135,7 +140,8 @@ static void release_if_clean(ph_core* core, struct paced_flow* flow) {
     }
 }
 
-/* Whether the losing flows are few, and get a rate that their own windows can keep to. */
+/* Whether pacing is unnecessary: few flows lose frames, and the rate (`frames` per RTT) is high
+ * enough for the flows' own windows to enforce. */
 static bool windows_suffice(const struct pacer* pacer,
                             const struct paced_flow* flow,
                             double frames) {

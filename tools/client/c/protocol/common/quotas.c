@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Divides each limit among the tenants that use it, and a tenant's quota among its senders. Anybody
- * may take all but the last sixteenth. That is reserved for senders below their quota, so whoever
- * holds most waits first. */
+/* Divides each limit among the tenants that use it, and a tenant's quota among its senders. Any
+ * sender may use the first 15/16 of a limit. The last sixteenth is reserved for senders below their
+ * quota, so the sender that holds the most is the first to wait. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The inbox: messages that wait for the application. Tenants are served round robin, and so are the
- * senders of a tenant. The application takes batches that last it under a millisecond, so a backlog
- * stays here. */
+ * senders of a tenant. The application takes batches that it can process in under a millisecond, so
+ * any backlog remains in the inbox. */
 #include "protocol/common/common.h"
 
 enum {
@@ -9,7 +9,8 @@ enum {
     BATCH_REQUESTS_MAX = 32,
     MANY_SENDERS = 8, /* look up tenants when this many senders wait: they may all belong to one */
     BATCH_US = 500,   /* target time for the application to process one batch */
-    /* Without a backlog, only a longer gap shrinks the batch: it may be idle time. */
+    /* Without a backlog, the time between two batches may be idle time, so the batch size shrinks
+     * only if that time exceeds this. */
     PAUSE_US = 10000,
 };
 
@@ -56,7 +57,8 @@ static void line_up(ph_core* core, struct sender* sender, unsigned account) {
     core->quotas.contended |= ++all->senders >= MANY_SENDERS;
 }
 
-/* Clears `served` only if that member leaves; otherwise it must still move to the end. */
+/* Removes `member`. If `served` is another member, it remains set, because in_order() must still
+ * move that member to the end of the list. */
 static void leave_round_robin(struct round_robin* round_robin, struct link* member) {
     list_remove(member);
     round_robin->served = round_robin->served != member ? round_robin->served : NULL;
@@ -107,8 +109,9 @@ void inbox_add(ph_core* core, struct sender* sender, struct stored_list* message
     line_up(core, sender, account);
 }
 
-/* An application without slots that has found ph_fd() readable must still find a message, so the
- * last one stays. A handover is exempt: it removes several at once, and its caller knows that. */
+/* An application without a handler limit that has found ph_fd() readable must still find a message,
+ * so the last message is not removed. A handover is exempt: it removes several messages at once,
+ * and the application that starts it knows that. */
 bool inbox_may_remove(const ph_core* core, const struct job* job) {
     const struct inbox* const inbox = &core->inbox;
     return !inbox->is_polled || inbox->handlers_max != SIZE_MAX || core->handover.is_active ||
@@ -141,8 +144,8 @@ static bool asks_for_parts(const struct stored* stored) {
     return stored->block->job != NULL && stored->block->job->takes_parts;
 }
 
-/* Routers have removed the caller, perhaps for a revoked secret. Its requests wait until it is
- * heard again, or until they fail for its absence. */
+/* Whether routers have removed the caller, perhaps for a revoked secret. Its requests wait until a
+ * frame from it arrives, or until they fail because the caller is absent. */
 static bool is_removed(const ph_core* core, const struct sender* caller) {
     const struct path* const path = path_of(caller);
     return path->code == PH_UNKNOWN_AGENT && path->denied_at != NEVER && !path->unreachable &&
@@ -150,7 +153,8 @@ static bool is_removed(const ph_core* core, const struct sender* caller) {
            core->now >= caller->frame_at + CALLER_SILENT_MS * MS;
 }
 
-/* A sender misses its turn while it has used up its quota of handlers or of reply bytes. */
+/* Whether the sender's next message may start. The round robin skips a sender while it has used up
+ * its quota of handlers or of reply bytes. */
 static bool may_begin(ph_core* core, const struct sender* sender, unsigned account) {
     const struct stored* const next = sender->waiting[account].first;
     if (core->closing || core->leaving) {
@@ -212,8 +216,9 @@ void inbox_settle(ph_core* core, unsigned account) {
     }
 }
 
-/* Adapts the batch size to BATCH_US. Near a limit it is 1, so that each message is counted before
- * the next one starts. */
+/* Returns the batch size in messages, adapted so that a batch takes about BATCH_US. Near the limit
+ * on handlers or reply bytes the size is 1, so that each message is counted before the next
+ * starts. */
 static size_t batch_size(ph_core* core, unsigned account, uint64_t now) {
     struct account* const all = &core->inbox.account[account];
     const size_t* const held = core->quotas.sums.held;
@@ -228,15 +233,16 @@ static size_t batch_size(ph_core* core, unsigned account, uint64_t now) {
     return is_near ? 1 : all->batch;
 }
 
-/* How many messages from `first` on can be taken without reading them. */
+/* Returns how many messages from `first` on are adjacent in their block and can be taken together,
+ * without inspecting each. At least 1. */
 static size_t row_from(const struct stored* first) {
     const size_t place = (size_t)(first - first->block->stored);
     return place < first->block->in_a_row ? first->block->in_a_row - place : 1;
 }
 
-/* Marks the request as started, and returns whether it ends the batch. A request cannot move once
- * it is in a batch, and the handler of a stream may block, so nothing may wait behind a slow
- * handler. */
+/* Marks the request as started, and returns whether it must be the last of its batch. A request in
+ * a batch cannot move to another provider, so none may wait behind a slow handler, or behind the
+ * handler of a stream, which may block. */
 static bool start_request(ph_core* core, const struct stored* request, uint64_t now) {
     struct job* const job = request->block->job;
     if (job == NULL || job->stage != JOB_QUEUED) {

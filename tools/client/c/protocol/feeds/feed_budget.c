@@ -3,13 +3,14 @@
  * for polls of silent subscribers. */
 #include "protocol/feeds/feeds.h"
 
-/* Rate and burst size of repeated polls, beyond those that get a response. */
+/* Rate and burst size of repeated polls. A poll that gets a response does not count. */
 enum { POLLS_PER_SECOND = 50, POLLS_AT_ONCE = 64 };
 
-/* The allowance applies per kPeriod. After a full period, one kind of traffic starts first, and the
- * others follow in steps of kHeadStart. */
+/* The allowance is a number of frames per kPeriod. After a period that has used it up, one kind of
+ * traffic starts first, and the others follow in steps of kHeadStart. */
 static const uint64_t kPeriod = 100 * MS, kHeadStart = 10 * MS;
-/* The rate limit is assumed for this long after the last refusal or full period. */
+/* A router's rate limit is assumed to apply for this long after the last refusal, or the last
+ * period that used up the allowance. */
 static const uint64_t kLimited = 2000 * MS;
 /* Cap on the measured queueing delay of a status. */
 static const uint64_t kDelayMax = 1000 * MS;
@@ -59,7 +60,8 @@ bool budget_take(ph_core* core, enum feed_traffic kind) {
 bool budget_defers_costly(ph_core* core) {
     struct feed_budget* const budget = &core->feeds.budget;
     advance(budget, core->now);
-    /* Cubic growth stays near the known rate for seconds. At twice that rate, the limit is gone. */
+    /* The threshold grows cubically with the time since the last refusal, so it remains near
+     * `safe_allowance` for seconds. At about twice that rate, the limit is presumed lifted. */
     const uint64_t seconds = (core->now - budget->refused_at) / (1000 * MS);
     const uint64_t known = budget->safe_allowance;
     if (!is_rate_limited(core) || seconds > 8 ||
@@ -84,7 +86,7 @@ void budget_refused(ph_core* core) {
     budget->limited_until = core->now + kLimited;
 }
 
-/* Half of the credit is reserved for members that have only lost a poll or two. */
+/* Half of the poll burst is reserved for members that have missed only a poll or two. */
 bool budget_take_poll(ph_core* core, bool is_long_silent) {
     return spend(&core->feeds.budget.polls_paid_until,
                  kPollCost,

@@ -12,8 +12,9 @@ static unsigned frames_between(const struct feed* feed, uint64_t from, uint64_t 
                : 0;
 }
 
-/* Whether the feed's losses are reported to the pacer. Short frames bypass it, as short unicast
- * messages do; a backlog of them is batched into long frames. A rate limit has its own budget. */
+/* Whether the feed's losses are reported to the pacer. Short frames are not paced, like short
+ * unicast messages; a backlog of short messages is batched into long frames. Under a router's rate
+ * limit, the budget in feed_budget.c applies instead. */
 static bool loss_counts(const ph_core* core, const struct feed* feed) {
     return feed->payload_bytes > DATAGRAM_MIN / 2 && !is_rate_limited(core);
 }
@@ -54,7 +55,8 @@ static void count_arrived(ph_core* core, struct feed* feed, struct member* membe
     if (from <= feed->lost_from && feed->lost_from < member->counted &&
         frames_between(feed, feed->lost_from, NEVER) != 0 &&
         sent_frame(feed, history_frame_at(feed, feed->lost_from))->shared_at == 0) {
-        feed->paces_new_frames = false; /* the first copy has passed the fan-out after all */
+        /* This member has the original frame, so the loss was after the router's fan-out. */
+        feed->paces_new_frames = false;
     }
     const unsigned frames = frames_between(feed, max_u64(from, feed->arrived_until), until);
     feed->arrived_until = max_u64(feed->arrived_until, member->counted);
@@ -68,7 +70,8 @@ static void count_lost(ph_core* core, struct feed* feed, struct member* member, 
         return;
     }
     feed->paces_new_frames = from >= feed->arrived_until;
-    /* A queue on the publisher's own link makes the members share their repairs. */
+    /* If the publisher's own link is congested, one retransmission serves all members, so they do
+     * not count as many receivers. */
     feed->paced.has_many_receivers = feed->listed_count > 2 && !is_congested(core);
     feed->lost_from = from;
     const unsigned frames = frames_between(feed, max_u64(from, feed->lost_until), member->counted);

@@ -11,9 +11,9 @@ enum {
     /* Bundles double in size up to this, unless a single message needs more. */
     BUNDLE_BYTES = 64 << 10,
     RETAINED_MAX = 1 << 20, /* bytes per feed kept after all ACKs, for new subscribers */
-    /* Bytes per feed while a subscriber is bypassed, left behind or unconfirmed. */
+    /* Bytes kept per feed while a subscriber is bypassed, left behind or unconfirmed. */
     RETAINED_FOR_LAGGARDS_MAX = 16 << 20,
-    /* Bytes of all feeds together. */
+    /* Bytes kept by all feeds together. */
     ALL_RETAINED_MAX = 64 << 20,
     REFRAGMENTATIONS_MAX = 7, /* refragmentations of one message; routers accept no more */
 };
@@ -335,7 +335,8 @@ static size_t bytes_from(const struct feed* feed, uint64_t frame) {
            (feed->frames - frame) * sizeof(struct sent);
 }
 
-/* A feed takes no more of ALL_RETAINED_MAX than it leaves free, so that another feed finds room. */
+/* A feed may use no more of ALL_RETAINED_MAX than remains free afterwards, so that another feed
+ * finds room. */
 bool history_has_room(const ph_core* core, const struct feed* feed, uint64_t frame) {
     const size_t bytes = bytes_from(feed, frame);
     return bytes < RETAINED_FOR_LAGGARDS_MAX &&

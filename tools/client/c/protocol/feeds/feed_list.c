@@ -25,11 +25,13 @@ static const uint64_t kForget = 10000 * MS; /* a member is deleted once unlisted
  * get no outage notice. */
 static const uint64_t kWatch = 600000 * MS;
 static const uint64_t kSilence = 3100 * MS; /* a router lists an agent as silent after this long */
-/* Interval between queries about a silent subscriber: per feed that awaits ACKs, and at most. */
+/* The interval between queries about a silent subscriber is kRelistPerFeed for each feed that
+ * awaits ACKs, up to kRelistMax. */
 static const uint64_t kRelistPerFeed = 50 * MS, kRelistMax = 2000 * MS;
 /* Unit of the field in a list entry that says how long ago the subscriber's state changed. */
 static const uint64_t kAgeUnit = 100 * MS;
-/* The time that a live subscriber needs to reach another router, or its gate again. */
+/* Time that a live subscriber needs to reach another router (kFailover), or to reconnect to its
+ * gate (kReconnect). */
 static const uint64_t kFailover = 3500 * MS, kReconnect = 1500 * MS;
 
 /* Returns the index in the sorted `feed->members` at which `id` is, or would be inserted. */
@@ -192,9 +194,9 @@ ph_error subscribers_take_page(ph_core* core, struct query* query, const struct 
     return PH_OK;
 }
 
-/* Returns the time from which a query that still lists the subscriber as unavailable means that it
- * is presumed dead; 0: at once; NEVER: its router is alive. A subscriber that returns later gets an
- * outage notice; see registration/reachability.c. */
+/* Returns the deadline for an unavailable subscriber to return: if a query from then on still lists
+ * it as unavailable, it is presumed dead. 0: presumed dead at once. NEVER: its router is alive. A
+ * subscriber that returns later gets an outage notice; see registration/reachability.c. */
 static uint64_t expected_back_by(const struct feed* feed, const struct subscriber* one) {
     if ((one->flags & (LISTED_DRAINING | LISTED_STOPPED)) != 0) {
         return 0;
@@ -244,10 +246,12 @@ static bool take_subscriber(ph_core* core, struct feed* feed, const struct subsc
     if (member == NULL) {
         return !available;
     }
-    /* A restarted router does not know the kind of a client until it registers again. */
+    /* A restarted router does not know that a client is extended until the client registers
+     * again. */
     member->extended = extended || (member->extended && member->standing != UNHEARD);
     member->is_notified = is_notified;
-    /* A silent subscriber has not changed its offers for a while. */
+    /* A subscriber listed as silent has not changed its offers in the kSilence before `changed_at`,
+     * so its offer may be known to predate the feed. */
     member->is_original |=
         (one->flags & LISTED_SILENT) != 0 && one->changed_at < feed->began_at + kSilence;
     if (available) {
@@ -279,7 +283,8 @@ static void forget_absent(ph_core* core, struct feed* feed) {
     feed->member_count = kept;
 }
 
-/* An unsettled router may have lost the subscribers that an earlier list had. */
+/* Records which frames the new subscriber list covers. A list from an unsettled router verifies no
+ * frames, because it may lack subscribers that an earlier list had. */
 static void note_coverage(struct feed* feed, bool unsettled, uint64_t now) {
     if (!unsettled) {
         feed->verified_frames = feed->listed_frames;
@@ -320,7 +325,7 @@ void subscribers_listed(ph_core* core, const struct query* query, ph_error error
     feed->tokens_at = feed->has_list ? feed->tokens_at : now;
     feed->has_list = true;
     feed->list_length = query->count;
-    /* An incomplete member table does not count as a recent list, which stops batching. */
+    /* If a subscriber could not be added, the list does not count as recent, so batching stops. */
     feed->listed_at = complete ? now : feed->listed_at;
     note_coverage(feed, query->unsettled, now);
     core->feeds.page_at = now;

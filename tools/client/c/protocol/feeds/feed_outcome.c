@@ -12,8 +12,9 @@ static const uint64_t kConfirmWait = 10000 * MS;
 static const uint64_t kConverge = 3500 * MS;
 /* Closing waits this long for a fresh subscriber list. */
 static const uint64_t kLastList = 1000 * MS;
-/* Intervals between subscriber queries: kUrgentList while closing or an overdue subscriber needs a
- * list, otherwise an eighth of the feed's idle time, from kIdleList to kIdleListMax. */
+/* Intervals between subscriber queries. kUrgentList applies while the publisher needs a list to
+ * close, or a subscriber's ACK is overdue. Otherwise the interval is an eighth of the feed's idle
+ * time, clamped to the range from kIdleList to kIdleListMax. */
 static const uint64_t kUrgentList = 250 * MS, kIdleList = 1000 * MS, kIdleListMax = 30000 * MS;
 
 bool outcome_may_lack_subscribers(const struct feed* feed, uint64_t now) {
@@ -21,7 +22,8 @@ bool outcome_may_lack_subscribers(const struct feed* feed, uint64_t now) {
            (feed->verified_frames < feed->frames && now < feed->sent_at + IDLE_TIMEOUT_MS * MS);
 }
 
-/* A publisher that stays open finds returning subscribers later. One that closes must look now. */
+/* Returns until when a closing publisher waits for subscriber lists; 0: no wait. An open publisher
+ * finds returning subscribers with later queries, but a closing publisher must query now. */
 static uint64_t closing_waits_until(const ph_core* core, const struct feed* feed) {
     if (!core->feeds.closing || !outcome_may_lack_subscribers(feed, core->now)) {
         return 0;
@@ -52,7 +54,8 @@ static uint64_t next_list_at(const ph_core* core, const struct feed* feed, bool 
 
 bool outcome_review(ph_core* core, struct feed* feed, struct awaited awaited, uint64_t* next) {
     const bool lacks_list = feed->covered < feed->unsent.position;
-    /* Any page counts as progress: the feed's query may have many, or wait behind other queries. */
+    /* Any page of any subscriber list counts as progress: the feed's query may have many pages, or
+     * wait behind other queries. */
     const bool is_paging = lacks_list && feed->listing;
     const uint64_t progress_at =
         max_u64(max_u64(feed->sent_at, feed->progress_at), is_paging ? core->feeds.page_at : 0);

@@ -12,11 +12,11 @@ enum { RECOVERY = 3 };
 
 /* A member is bypassed after it has blocked the feed for this long. */
 static const uint64_t kPassAfter = 40 * MS;
-/* A review that is later than this means that the publisher was stalled. The excess does not count
- * against members. */
+/* If the scheduled check of a feed's members (`review_at`) is overdue by more than this, the
+ * publisher was stalled. The excess time does not count as delay caused by members. */
 static const uint64_t kOnTime = 5 * MS;
 
-/* How the members that keep up have affected the feed since the last review. */
+/* How the members in the state KEEPS_UP have delayed the feed since `feed->reviewed_at`. */
 struct waits {
     /* Numbers of members. `passed` are bypassed, and `pacing` are the rest. Among those, `holding`
      * have a full window, and `idle` use at most a fifth of theirs. */
@@ -54,8 +54,9 @@ static struct waits count_waits(const struct feed* feed, uint64_t now) {
     return waits;
 }
 
-/* Updates the member's `blame`, and returns how long it may still block the feed. Merely being the
- * last in a burst is no reason to bypass it, since retransmissions cost more than the wait. */
+/* Updates the member's `blame`, and returns how long the member may still block the feed before it
+ * is bypassed. Merely being the last to ACK a burst is no reason for a bypass, since
+ * retransmissions cost more than the wait. */
 static uint64_t grace_for(const struct feed* feed,
                           struct member* member,
                           const struct waits* waits) {
@@ -146,11 +147,11 @@ void member_confirms(struct member* member, uint64_t frames) {
                           max_u64(member->window, 2 * (uint64_t)member->room));
     member->growth %= each;
     if (member->lead != 0 && member->lead != PASSED) {
-        /* While the member catches up, the feed advances at half its speed. Otherwise the member
-         * would get every frame twice indefinitely. */
+        /* While the member catches up, the feed advances at half the member's speed. Otherwise the
+         * member would get every frame twice indefinitely. */
         member->lead -= min_u64(member->lead, (frames + 1) / 2);
-        /* Catching up reduces the member's debt: it acknowledges retransmissions a window at a
-         * time, which makes the others wait longer. */
+        /* Catching up reduces `debt`, the delay charged to the member, because it acknowledges
+         * retransmissions a window at a time, which makes the others wait longer. */
         member->debt -= min_u64(member->debt, frames * 12 * TOLERATED_MS * MS / member->window);
     }
 }

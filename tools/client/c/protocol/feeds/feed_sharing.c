@@ -18,12 +18,12 @@ static const uint64_t kGather = 3 * MS; /* wait for other members' ACKs with the
  * longest wait for a query's response before a repair. kHoldMax: longest time for which new frames
  * wait for repairs. */
 static const uint64_t kBehind = 8 * MS, kListWait = 2000 * MS, kHoldMax = 15000 * MS;
-/* A gap counts for this long after the member's last ACK. A member with a gap sends ACKs more often
- * than that. */
+/* A reported gap is considered current for this long after the member's last ACK. A member with a
+ * gap sends ACKs more often than that. */
 static const uint64_t kRecent = 1000 * MS;
 
-/* Numbers of sampled members: in total, that have acknowledged a position, and that have reported
- * it missing. */
+/* Counts of sampled members for one position in the feed: `sampled` in total, `have` that have
+ * acknowledged the position, and `miss` that have reported it missing. */
 struct survey {
     size_t sampled, have, miss;
 };
@@ -80,7 +80,8 @@ bool sharing_holds_back(const ph_core* core, const struct feed* feed) {
     return waiting > 1 + feed->listed_count / 8;
 }
 
-/* A round has failed if the status right behind it has arrived. Congestion tends to drop both. */
+/* Counts a shared retransmission as failed if the member still lacks the frame, but got the status
+ * sent right after it. Congestion would probably have dropped both. */
 static void count_failed_round(struct sent* frame, const struct member* member) {
     if (frame->shared_at != 0 && member->responded_at >= frame->shared_at &&
         member->responded_at < frame->shared_at + kBehind) {
@@ -89,8 +90,9 @@ static void count_failed_round(struct sent* frame, const struct member* member) 
     }
 }
 
-/* Requests a subscriber list: only one that is newer than the frame shows that no basic subscriber
- * has received it. Returns when to check again, or 0 if the router does not respond. */
+/* Requests a subscriber list, because only a list that is newer than the missing frame shows that
+ * no basic subscriber has received that frame. Returns when to check again, or 0 if the router does
+ * not respond. */
 static uint64_t await_list(ph_core* core, struct feed* feed, const struct member* member) {
     subscribers_list(core, feed, 0);
     if (pacer_covers(core, &feed->paced)) {
@@ -109,7 +111,8 @@ uint64_t sharing_decide(ph_core* core, struct feed* feed, struct member* member)
         return 0;
     }
     count_failed_round(frame, member);
-    /* A paced round is short, so the rounds for the rest of the window stay unshared too. */
+    /* A paced round has few frames, so retransmit a whole window from this frame on to each member
+     * separately. */
     if (frame->is_unshareable && frame->failed_rounds != 0 && pacer_covers(core, &feed->paced) &&
         !is_congested(core)) {
         feed->unshared_until = member->frame + window_for(feed, member);
@@ -120,7 +123,8 @@ uint64_t sharing_decide(ph_core* core, struct feed* feed, struct member* member)
     const struct survey survey = survey_members(feed, member->next, core->now);
     const bool is_paced = pacer_covers(core, &feed->paced);
     const bool congested = is_congested(core) || is_paced;
-    /* Under congestion only one member is polled. The others would have confirmed an old frame. */
+    /* Under congestion only one member is polled. If the frame is older than LAZY_MS, any other
+     * member that has it would have sent an ACK without a poll. */
     const bool nobody_has_it =
         survey.have == 0 && survey.sampled > 1 && core->now >= frame->at + LAZY_MS * MS;
     const size_t quorum = !congested ? 3 + survey.sampled / 8 : nobody_has_it ? 1 : 2;
@@ -128,7 +132,8 @@ uint64_t sharing_decide(ph_core* core, struct feed* feed, struct member* member)
     const bool is_laggard = (member->lead != 0 || member->standing != KEEPS_UP) && !congested &&
                             survey.have >= survey.miss &&
                             feed->frames - member->frame > FEED_WINDOW_MAX / 4;
-    /* A loss after the fan-out may be on a shared downlink, which would carry every copy again. */
+    /* A loss after the router's fan-out may be on a downlink that members share. A retransmission
+     * to the capability would send every member's copy over that link again. */
     if (is_paced && survey.have != 0 && !is_congested(core)) {
         return 0;
     }

@@ -55,7 +55,8 @@ static void send_status(ph_core* core,
     at = write64(write64(write64(at, status[0]), status[1]), status[2]);
     at = write32(at, (uint32_t)status[3]);
     at = write16(at, (uint16_t)size);
-    /* Frames sent before the first subscriber list did not carry the fan-out. */
+    /* Add the subscriber count, which frames sent before the first subscriber list did not
+     * carry. */
     if (is_large_fan_out(feed)) {
         at = write_pacing(at, 0, subscriber_count(feed));
     }
@@ -81,7 +82,8 @@ void status_ask(ph_core* core,
     /* `top` omits the frames of the last millisecond, which the status may overtake in a router. */
     const uint64_t top =
         start_of_frame(feed, history_frame_since(feed, core->now + 1 - min_u64(core->now, MS)));
-    /* A new process with the member's id inherits its position, but must not inherit its losses. */
+    /* A new process with the member's id inherits the member's position, but must not count the
+     * messages that the old process lost as missed. */
     const bool has_start = member->standing != UNHEARD && !member->is_placing &&
                            (member->wants_start || member->next >= floor_of(feed));
     const uint64_t start = has_start ? member->next : NEVER;

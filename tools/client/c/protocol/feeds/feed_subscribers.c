@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The periodic review of a feed's subscribers: which are polled, and which are left behind. */
+/* The review, a periodic check of a feed's subscribers: decides which to poll, and which the feed
+ * no longer waits for (LEFT_BEHIND). */
 #include "protocol/common/common.h"
 #include "protocol/feeds/feeds.h"
 
-/* Limits on polls: per review, and in total to an unconfirmed subscriber that may be basic. */
+/* Limits on polls. ASKS_AT_ONCE: per run of subscribers_review(). ASKS_MAX: in total to a
+ * subscriber that has sent no ACK and may be a basic client. */
 enum { ASKS_AT_ONCE = 64, ASKS_MAX = 4 };
 
 enum { SOCKET_FRAMES = 128 }; /* frames that a subscriber's socket holds at least */
 
 static const uint64_t kCheckList = 100 * MS; /* minimum query interval while a member is silent */
-/* A review that is later than this means that the publisher was stalled. The excess does not count
- * against members. */
+/* If the scheduled check of a feed's members (`review_at`) is overdue by more than this, the
+ * publisher was stalled. The excess time does not count as delay caused by members. */
 static const uint64_t kLateReview = 50 * MS;
 /* Longest interval between polls, reached for members that the feed no longer waits for. */
 static const uint64_t kAskLaggardMax = 2000 * MS;
@@ -132,8 +134,8 @@ static void review_unheard(ph_core* core,
     }
 }
 
-/* Adds up how long a member has made no progress (`stuck`) and has delayed the others (`debt`), and
- * leaves it behind when either reaches LEAVE_BEHIND_MS. */
+/* Adds up how long a member has made no progress (`stuck`) and has delayed the others (`debt`).
+ * When either reaches LEAVE_BEHIND_MS, the feed stops waiting for the member (LEFT_BEHIND). */
 static void count_delays(const struct feed* feed,
                          struct member* member,
                          bool behind,

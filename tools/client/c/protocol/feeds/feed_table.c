@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Looks up a publisher's feeds, schedules their reviews, and counts those that await ACKs. */
+/* Looks up a publisher's feeds, schedules subscribers_review() for them, and counts the feeds that
+ * await ACKs. */
 #include "protocol/feeds/feeds.h"
 
 struct feed* feed_to(const ph_core* core, const ph_id* capability) {

@@ -14,12 +14,13 @@ enum { FEEDS_MAX = 4096, UNSETTLED_FEEDS_MAX = 16384 };
  * frames, each within 1 ms of the previous one, select the query interval for bursts. */
 enum { TOKENS = 32, DENSE_FRAMES = 16 };
 
-/* A message that follows a frame within this time waits to be batched, until the time is up. */
+/* A message published within this many microseconds of the previous frame waits until the end of
+ * that time, so that it can be batched. */
 static const uint64_t kBatchWait = 200;
 /* A pause this long ends a burst. Also the wait before a blocked feed tries to send again. */
 static const uint64_t kPause = 10 * MS;
 static const uint64_t kOldList = 5000 * MS; /* subscriber query interval outside of bursts */
-/* Query interval in a burst, unless all subscribers are members. */
+/* Subscriber query interval in a burst, unless every listed subscriber has sent an ACK. */
 static const uint64_t kPlainList = 250 * MS;
 /* Time per TOKENS frames: kSlowStep without a recent list or while a new subscriber may still send
  * its first ACK, otherwise kPlainStep. */
@@ -209,7 +210,7 @@ static bool send_next(ph_core* core, struct feed* feed, bool known) {
                       .whole = known ? feed->size : core->deliveries.datagram_bytes,
                       .pause_ms = (uint32_t)min_u64(pause / MS, UINT32_MAX)};
     /* With a large fan-out, only a window's last frame asks for ACKs, since the router then has
-     * time to read them. */
+     * time to read those ACKs. */
     ++feed->unmarked;
     const bool ends_window = feed->frames + 1 == feed->limit || feed->unmarked >= feed->window;
     if (feed->unmarked >= feed->allowed / 4 && (ends_window || !is_large_fan_out(feed)) &&
@@ -247,8 +248,8 @@ static uint64_t send_queued(ph_core* core, struct feed* feed) {
         if ((!known || feed->pacing == 0) && !take_token(feed, now)) {
             return feed->tokens_at;
         }
-        /* With a basic subscriber, a refused frame needs a repair for each member, so the feed
-         * approaches the rate limit slowly. */
+        /* With a basic subscriber, a frame that the router refuses must be retransmitted to each
+         * member separately, so the feed approaches the router's rate limit slowly. */
         if (feed->basic != 0 && feed->member_count > 2 && budget_defers_costly(core)) {
             return now + kPause;
         }

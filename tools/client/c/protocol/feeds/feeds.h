@@ -27,8 +27,8 @@ static inline bool is_rate_limited(const ph_core* core) {
 }
 
 /* Estimates the queueing delay on the publisher's own link; 0 without a status response in the last
- * 5 s. The smaller delay counts, because a slow member delays only statuses, and a busy router only
- * queries. */
+ * 5 s. Takes the smaller of the delays measured for statuses and for queries, because a slow member
+ * delays only statuses, and a busy router only queries. */
 static inline uint64_t queueing_delay(const ph_core* core) {
     const struct feed_budget* const budget = &core->feeds.budget;
     return core->now < budget->status_delay_at + 5000 * MS
@@ -40,7 +40,8 @@ static inline bool is_congested(const ph_core* core) {
     return is_rate_limited(core) || queueing_delay(core) > TOLERATED_MS * MS;
 }
 
-/* After this time, a frame to the member or its response is lost rather than queued. */
+/* Returns how long to wait for the member's response before presuming that the frame or the
+ * response is lost, rather than queued. */
 static inline uint64_t response_time(const ph_core* core,
                                      const struct feed* feed,
                                      const struct member* member) {
@@ -100,7 +101,7 @@ void history_refragment(ph_core* core, struct feed* feed, uint64_t position);
 /* Marks the message at `position` as REJECTED or SUSPECT. SUSPECT also applies to the later
  * messages of its frame. */
 void history_mark(const struct feed* feed, uint64_t position, uint8_t mark);
-/* Whether the history can grow while it keeps this frame. */
+/* Whether the history has room to grow while it keeps all frames from the number `frame` on. */
 bool history_has_room(const ph_core* core, const struct feed* feed, uint64_t frame);
 /* Updates `reserved`, the history bytes that members still need, for this feed and in total. */
 void history_reserve(ph_core* core, struct feed* feed);
@@ -173,7 +174,7 @@ uint64_t subscribers_refresh(const struct feed* feed);
  * feeds await ACKs. */
 uint64_t subscribers_relist_wait(const ph_core* core, const struct feed* feed, uint64_t least);
 
-/* Whether all subscribers are members, according to a recent list. Batching needs this: a basic
+/* Whether a recent list shows that every subscriber has sent an ACK. Batching needs this: a basic
  * client that has joined since the last query may be unable to parse a batch. */
 static inline bool knows_all(const struct feed* feed, uint64_t now) {
     return has_only_members(feed) && now < feed->listed_at + 3 * subscribers_refresh(feed);
@@ -183,13 +184,14 @@ static inline bool knows_all(const struct feed* feed, uint64_t now) {
 /* Summary of the live subscribers that may lack messages without knowing it. */
 struct awaited {
     uint64_t from; /* the lowest position that one of them lacks; NEVER: there are none */
-    bool overdue;  /* one is unavailable, or has ignored a status */
+    bool overdue;  /* at least one of them is unavailable, or has ignored a status */
 };
 
-/* Keeps the subscriber list fresh, and lowers `*next` to the time of the next review. True: flush
- * and close must still wait for this feed. */
+/* Keeps the subscriber list fresh, and lowers `*next` to the time at which to call this function
+ * again. True: flush and close must still wait for this feed. */
 bool outcome_review(ph_core* core, struct feed* feed, struct awaited awaited, uint64_t* next);
-/* Whether a later list may have subscribers that are owed messages. */
+/* Whether a later subscriber list may reveal subscribers that should have received sent
+ * messages. */
 bool outcome_may_lack_subscribers(const struct feed* feed, uint64_t now);
 /* Reports a failure to the application if the feed ends unconfirmed. */
 void outcome_close(ph_core* core, struct feed* feed);
@@ -201,7 +203,8 @@ bool feeds_take_failure(ph_core* core);
 
 /* --- feed_sharing.c --- */
 
-/* Whether a retransmission to the capability may still bring the member this position. */
+/* Whether a retransmission to the capability may still deliver the frame at `position` to the
+ * member. */
 bool sharing_covers(const ph_core* core,
                     const struct feed* feed,
                     const struct member* member,
@@ -240,8 +243,8 @@ void congestion_count_round(ph_core* core,
 
 /* --- feed_repairs.c --- */
 
-/* Retransmits the member's deferred gaps if they are due. Returns the next time at which the member
- * needs a review, or NEVER. */
+/* Retransmits the member's deferred gaps if they are due. Returns when subscribers_review() must
+ * next check the member, or NEVER. */
 uint64_t repairs_due(ph_core* core, struct feed* feed, struct member* member);
 /* Retransmits the gaps that have waited for the pacer, serving the members round-robin. */
 void repairs_use_pacer_round(ph_core* core, struct feed* feed);
@@ -258,8 +261,8 @@ void stock_use(ph_core* core,
                struct subscription* subscription,
                enum feed_stock kind,
                size_t amount);
-/* Selects a subscription to evict from: the idlest one of the publisher that uses the most of
- * `kind`, within a factor of two. NULL: that publisher uses no more than `beyond`. */
+/* Selects a subscription to evict from: the longest-idle subscription of the publisher that uses
+ * the most of `kind`, within a factor of two. NULL: that publisher uses no more than `beyond`. */
 struct subscription* stock_loser(const ph_core* core, enum feed_stock kind, size_t beyond);
 
 /* --- subscription_order.c --- */
@@ -302,7 +305,7 @@ bool feeds_are_full(const ph_core* core);
 bool feeds_have_room(const ph_core* core, const ph_address* to);
 /* Starts a flush: polls the subscribers now, because the application waits for their ACKs. */
 void feeds_hurry(ph_core* core, uint64_t now);
-/* Uses the feed's round at the pacer: sends repairs first, then new frames. */
+/* Called when the pacer lets the feed send: sends retransmissions first, then new frames. */
 void feed_use_pacer_round(ph_core* core, struct feed* feed);
 uint64_t feeds_due(ph_core* core);
 /* Tells the subscribers which messages they will not get, and deletes all feeds and

@@ -16,8 +16,8 @@ enum {
     STEPS = 16,                 /* reassembly progress is tracked in this many steps */
 };
 
-/* A message whose reassembly has not advanced by a step for this long can be evicted for one that
- * waits. */
+/* A message whose reassembly has not advanced by 1/STEPS of its size for this long can be evicted
+ * for a message that waits for memory. */
 static const uint64_t kTrickle = 1000 * MS;
 
 /* Returns the number of messages in a batch, or 0 if it is malformed. */
@@ -44,7 +44,8 @@ static bool read_fragment_layout(struct piece* piece, size_t offset) {
            read16(value + 2) == (piece->total + each - 1) / each;
 }
 
-/* Whether both pieces are fragments of one message that policies have not scanned together. */
+/* Whether both pieces are fragments of the same message, but from different fragmentations or so
+ * far apart in time that a router's policies have not scanned them together. */
 static bool pieces_differ(const struct piece* a, const struct piece* b) {
     return a->total != 0 && b->total != 0 && number_at(a->start) == number_at(b->start) &&
            (a->total != b->total || a->each != b->each ||
@@ -130,9 +131,10 @@ static struct subscription* heaviest_of(const struct link* by_step) {
     return heaviest;
 }
 
-/* Frees reassembly memory by evicting messages of a publisher that holds more, or slow messages. A
- * subscription that was itself evicted as slow evicts no slow message, or these would displace each
- * other indefinitely. False: there is no room. */
+/* Frees reassembly memory by evicting messages of a publisher that holds more than this
+ * subscription's, or messages that arrive slowly. A subscription that was itself evicted as slow
+ * evicts no slow message, or slow messages would displace each other indefinitely. False: there is
+ * no room. */
 static bool find_long_room(ph_core* core, const struct subscription* subscription, size_t bytes) {
     struct subscriptions* const all = &core->subscriptions;
     while (core->quotas.sums.held[FEED_LONG_BYTES] + bytes > LONG_BYTES_MAX) {
@@ -277,8 +279,8 @@ static void drop_piece(ph_core* core, struct subscription* subscription, struct 
     free(piece);
 }
 
-/* Frees buffer space by dropping the last pieces of a publisher that holds more. False: there is no
- * such publisher. */
+/* Frees buffer space by dropping the last pieces of a publisher that buffers more bytes than this
+ * subscription's publisher. False: there is no such publisher. */
 static bool find_held_room(ph_core* core, const struct subscription* subscription, size_t bytes) {
     while (core->subscriptions.stocks[FEED_HELD].used + bytes > HELD_BYTES_MAX) {
         struct subscription* const loser =

@@ -13,23 +13,26 @@ enum { SUBSCRIPTIONS_MAX = 16384 };
  * largest total, and the minimum for one feed. */
 enum { ROOM_FRAMES = 128, ROOM_MAX = 512, ROOM_MIN = 4 };
 
-/* A reminder is an ACK that is sent again while messages are missing. The subscriber gives them up
- * after this many in a row: if the publisher is silent, and if it serves only its other feeds,
- * since it may have closed this one. */
+/* A reminder is an ACK that is sent again while messages are missing. The subscriber gives up on
+ * those messages after REMINDERS_MAX reminders in a row if the publisher is silent. If the
+ * publisher sends only on its other feeds, it may have closed this feed, and
+ * REMINDERS_WHILE_ALIVE_MAX applies. */
 enum { REMINDERS_MAX = 32, REMINDERS_WHILE_ALIVE_MAX = 192 };
 
-/* Reminders before the backoff for a lossy router applies. They suffice for ordinary packet
- * loss. */
+/* Reminders that are sent before backing off because the path to the router is lossy. This many
+ * suffice for ordinary packet loss. */
 enum { PROMPT_REMINDERS = 8 };
 
 static const uint64_t kLazy = 100 * MS; /* a lazy ACK waits from this long to twice as long */
-/* Without a response, 1,000 subscribers send about 1,500 reminders per second. A publisher
- * disregards a gap that was last reported over 1 s ago. */
+/* Cap on the reminder interval: in microseconds per subscriber, and in total. Without a response,
+ * 1,000 subscribers then send about 1,500 reminders per second. A publisher disregards a gap that
+ * was last reported over 1 s ago. */
 static const uint64_t kReminderPerSubscriber = 450, kReminderMax = 450 * MS;
 /* The path to the router counts as lossy for this long after a retransmission to it. */
 static const uint64_t kLossyFor = 5000 * MS;
-static const uint64_t kFirstSpread = 20 * MS; /* ACK spread while the fan-out is unknown */
-static const uint64_t kReordering = MS;       /* minimum delay from a new gap to its ACK */
+/* Longest random delay of a prompt ACK while the feed's subscriber count is unknown. */
+static const uint64_t kFirstSpread = 20 * MS;
+static const uint64_t kReordering = MS; /* minimum delay from a new gap to its ACK */
 /* Cap on the reordering window. Unicast allows the same time for a late frame; see
  * trip_loss_delay(). */
 static const uint64_t kReorderingMax = 10 * MS;
@@ -48,8 +51,9 @@ static bool is_offered(const ph_core* core, const char* name) {
     return !core->closing && !core->offers.draining && offers_cover(&core->offers.wanted, name);
 }
 
-/* The age of the offer, as stated in ACKs. It does not reach back before `released_at`, so that
- * messages received in a forgotten feed do not count as missed if that feed continues. */
+/* Returns the time since this agent offered the capability, as stated in ACKs. The age is capped at
+ * the time since `released_at`, so that messages received in a forgotten feed do not count as
+ * missed if that feed continues. */
 static uint64_t subscription_age(const ph_core* core, const struct subscription* subscription) {
     return min_u64(offers_age(&core->offers, subscription->to.capability, core->now),
                    core->now - core->subscriptions.released_at);
@@ -217,7 +221,7 @@ static struct subscription* new_subscription(ph_core* core,
     char text[NAME_MAX_BYTES + 1] = "";
     memcpy(text, name, length);
     const ph_address to = ph_to_all(text);
-    /* Routers do not check the name in a frame to an id. */
+    /* Routers do not check the capability name in a frame addressed to an agent id. */
     if (!same_id(&frame->to, &to.id) &&
         !(same_id(&frame->to, &core->id) && (offers_cover(&core->offers.wanted, text) ||
                                              offers_cover(&core->offers.withdrawn, text)))) {
@@ -259,7 +263,8 @@ static struct subscription* subscription_for(ph_core* core,
     for (struct entry* at = NULL; (at = table_find(&all->table, hash, at)) != NULL;) {
         struct subscription* const known = CONTAINER_OF(at, struct subscription, entry);
         if (known->id == id && same_id(&known->publisher->id, &frame->from)) {
-            /* Policies were selected by the frame's name, so it must be the feed's name. */
+            /* The router selected policies by the frame's capability name, so that name must be the
+             * feed's. */
             const bool same = length == strlen(known->to.capability) &&
                               memcmp(name, known->to.capability, length) == 0;
             return same ? known : NULL;
@@ -307,7 +312,8 @@ static void take_frame(ph_core* core,
     const uint64_t now = core->now;
     const struct frame* const frame = &piece->frame;
     if (!subscription->placed) {
-        /* Start at this frame if nothing was published between the offer and it. */
+        /* Start at this frame if nothing was published between this agent's offer of the capability
+         * and this frame. */
         if (piece->start == 0 ||
             (pacing != NULL && read32(pacing) * MS > subscription_age(core, subscription))) {
             place(subscription, piece->start);
@@ -338,7 +344,8 @@ static void take_frame(ph_core* core,
     ack_lazily(core, subscription);
 }
 
-/* An agent misses nothing while it does not offer the capability. */
+/* Updates the subscription when this agent starts or stops offering the capability. Messages
+ * published while it is not offered do not count as missed. */
 static void follow_offers(ph_core* core, struct subscription* subscription) {
     const bool offered = is_offered(core, subscription->to.capability);
     if (offered && subscription->left) {
@@ -386,7 +393,8 @@ bool subscriptions_frame(ph_core* core, const struct frame* frame) {
         return true;
     }
     list_append(&core->subscriptions.by_age, &subscription->by_age);
-    stock_use(core, subscription, FEED_PLACES, 1); /* moves it to the end of its publisher's list */
+    /* Moves the subscription to the end of its publisher's list. */
+    stock_use(core, subscription, FEED_PLACES, 1);
     subscription->is_retained = false;
     subscription->heard_at = core->now;
     subscription->priority = higher_priority(
@@ -422,8 +430,8 @@ static bool is_publisher_silent(const struct subscription* subscription, uint64_
     return newest == subscription || newest->heard_at < since;
 }
 
-/* Gives up on missing messages after too many reminders. They are counted rather than timed, since
- * this process may have been stalled. */
+/* Gives up on missing messages after too many reminders. The limit is a count rather than a time,
+ * since this process may have been stalled. */
 static void count_reminder(ph_core* core, struct subscription* subscription) {
     const bool is_silent = is_publisher_silent(subscription, subscription->reminded_at);
     subscription->silent_reminders = is_silent ? subscription->silent_reminders + 1 : 0;

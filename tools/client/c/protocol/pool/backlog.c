@@ -1,25 +1,27 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The provider's side of moves: tells callers about their queued requests, drops expired ones, and
- * gives up recalled ones. */
+/* The provider's side of moving queued requests to other providers: tells callers about their
+ * queued requests, drops expired requests, and gives up those that callers recall. */
 #include "protocol/common/common.h"
 #include "protocol/pool/pool.h"
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-/* Callers that are sent their queue status in one pass. The others learn it from a later pass or
- * the ACKs of their pings. */
+/* Maximum number of callers that are sent their queue status in one pass. The others learn it from
+ * a later pass or the ACKs of their pings. */
 enum { NOTICES_PER_LOOK = 64 };
 
-/* A drained provider stays for this long after it has offered a slot, so that it can refuse the
- * request that follows. */
+/* A drained provider delays closing for this long after it has told a caller of a free handler
+ * slot, so that it can refuse the request that follows. */
 static const uint64_t kSelected = 500 * MS;
 /* Interval between inspections of the callers' queues. */
 static const uint64_t kLook = 25 * MS;
-/* Minimum time between extra passes of tell_callers(), which limits them for a fast queue. */
+/* Minimum time between extra passes of tell_callers(), which limits the rate of status frames when
+ * the queue moves fast. */
 static const uint64_t kNoticeGap = 5 * MS;
-static const uint64_t kSweepPerJob = 5; /* pause between sweeps of a queue, per job in it */
-/* Wait for RECALL_DONE before leaving. A caller that has no response retransmits its recall
- * sooner. */
+/* Pause between scans of a caller's queue for expired requests, in microseconds per queued job. */
+static const uint64_t kSweepPerJob = 5;
+/* How long a draining or closing provider waits for RECALL_DONE after the latest recall. A caller
+ * that has received no response retransmits its recall within this time. */
 static const uint64_t kLinger = 1000 * MS;
 /* Time that callers get to recall their queued requests after a handover begins. */
 static const uint64_t kHandoverStart = 500 * MS;
@@ -27,8 +29,8 @@ static const uint64_t kHandoverStart = 500 * MS;
 /* --- recalls --- */
 
 /* Whether the job can still be recalled because its handler has not started. An application that
- * runs a conversation's handlers one at a time holds back the turns behind a running one, and skips
- * those that are cancelled. */
+ * runs a conversation's handlers one at a time holds back the requests behind a running one, and
+ * skips those that are cancelled. */
 static bool is_unstarted(const ph_core* core, const struct job* job) {
     if (job->stage == JOB_QUEUED) {
         return inbox_may_remove(core, job);
@@ -52,8 +54,8 @@ static void give_back(ph_core* core, struct job* job) {
     job_cancel(core, job);
 }
 
-/* Whether the turn can move together with all later turns of its conversation. A one-way message
- * among them prevents that. */
+/* Whether this request and all later requests of its conversation can move to another provider. A
+ * later one-way message in the conversation prevents that. */
 static bool can_hand_over(const ph_core* core, const struct job* ordered) {
     const struct order* const order = ordered->order;
     return core->handover.is_active && order != NULL &&
@@ -99,8 +101,8 @@ static uint8_t recall(ph_core* core, struct job* job, const struct frame* probe)
                                                                                         : RECALLED;
 }
 
-/* Completes a recall. A turn of a conversation keeps its ids when it moves, so its job remains, to
- * refuse further copies. Other jobs are forgotten. */
+/* Completes a recall. A request in a conversation keeps its ids when it moves, so its job remains,
+ * to refuse further copies. Other jobs are forgotten. */
 static void confirm_recall(ph_core* core, struct job* job) {
     if (!job->is_ordered) {
         job_forget(core, job);
@@ -132,7 +134,7 @@ void backlog_probed(ph_core* core,
     }
 }
 
-/* Whether an earlier turn has neither started nor been recalled. */
+/* Whether an earlier request of the same conversation has neither started nor been recalled. */
 static bool follows_unstarted_job(const ph_core* core, const struct job* ordered) {
     for (const struct link* at = ordered->order->jobs.next; at != &ordered->in_order;
          at = at->next) {
@@ -151,7 +153,9 @@ void backlog_close(ph_core* core) {
         struct job* const job = CONTAINER_OF(at, struct job, by_age);
         next = at->next;
         if (job->stage == JOB_RECALLED && job->order != NULL && follows_unstarted_job(core, job)) {
-            job_forget(core, job); /* its caller retries both, in order, once this agent is gone */
+            /* The caller retries this request and the earlier one, in order, once this agent is
+             * gone. */
+            job_forget(core, job);
             continue;
         }
         if (job->stage == JOB_RECALLED && !job->returned) {
@@ -160,7 +164,8 @@ void backlog_close(ph_core* core) {
             signal_respond(core, job->caller, job->priority, &response);
         }
         if (job->stage == JOB_RECALLED && job->is_ordered) {
-            confirm_recall(core, job); /* the later turns must not move without this one */
+            /* The later requests of the conversation must not move without this one. */
+            confirm_recall(core, job);
         }
     }
 }
@@ -170,7 +175,8 @@ uint64_t backlog_moves_until(const ph_core* core) {
     if (core->ended || !(core->closing || core->offers.draining)) {
         return 0;
     }
-    /* Stay for a request that may be in flight: only a refusal proves that it has not started. */
+    /* Delay closing while a request may be in flight to this agent: only a refusal proves to the
+     * caller that the request has not started. */
     if (core->closing && core->offers.draining && all->selected_at != 0 &&
         core->now < all->selected_at + kSelected) {
         return all->selected_at + kSelected;

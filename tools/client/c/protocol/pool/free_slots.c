@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Remembers the providers whose replies have announced a free slot, and sends requests there. Such
- * a request bypasses the router's selection. It names its capability, so access rules and policies
- * apply, and it has the bit FREE_SLOT, so a provider that the router would skip refuses it. */
+/* Remembers the providers whose replies have announced a free slot (capacity to start another
+ * request), and sends requests there. Such a request bypasses the router's selection. It names its
+ * capability, so access rules and policies apply, and it has the bit FREE_SLOT, so a provider that
+ * the router would skip refuses it. */
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/pool/pool.h"

@@ -6,8 +6,8 @@
 #include "protocol/pool/pool.h"
 #include "protocol/registration/registration.h"
 
-/* Capabilities whose providers are listed at a time. These queries count against the router's rate
- * limit for registrations. */
+/* Maximum number of capabilities whose providers this agent queries at a time. These queries count
+ * against the router's rate limit for registrations. */
 enum { CAPABILITIES_MAX = 32 };
 
 /* Delay before the first query, so that providers that are stopped together do not take each other
@@ -15,11 +15,11 @@ enum { CAPABILITIES_MAX = 32 };
 static const uint64_t kFirstList = 100 * MS;
 /* Pause between queries for a capability's providers, and the timeout of each. */
 static const uint64_t kListAgain = 250 * MS, kListTimeout = 1000 * MS;
-/* Wait for the retry of a turn that was refused before the providers were listed. The retry arrives
- * sooner than this. */
+/* How long a draining provider waits for the retry of a message that it refused because the list of
+ * other providers had not arrived yet. The retry arrives within this time. */
 static const uint64_t kRetry = 500 * MS;
-/* A capability is no longer listed after this long without use, which exceeds a caller's
- * backoff. */
+/* Queries for a capability's providers stop once their result has been unused for this long, which
+ * exceeds a caller's retry backoff. */
 static const uint64_t kUnused = 2000 * MS;
 
 static struct successors* find(const struct handover* handover, const ph_id* capability) {
@@ -121,7 +121,8 @@ ph_error handover_refusal(ph_core* core, const struct arrival* arrival) {
             return PH_OK;
         }
     }
-    /* An earlier turn that is still in flight may be one that cannot move. */
+    /* An earlier message of the conversation may still be in flight, and be unable to move to
+     * another provider. */
     if (handover_must_wait(core, arrival->sender, order, NULL) ||
         (!order->is_handed_over && arrival->seq != order->next)) {
         return OVERLOADED;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Moves queued requests and conversations between providers. routing/agent-protocol.md has the
- * rules, under "Moving queued requests". Times are in microseconds. Each *_due() function does the
- * work that is due, and returns when to call it next, or NEVER. */
+/* Moves queued requests and conversations between providers. A slot is a provider's capacity to run
+ * one request. routing/agent-protocol.md has the rules, under "Moving queued requests". Times are
+ * in microseconds. Each *_due() function does the work that is due, and returns when to call it
+ * next, or NEVER. */
 #pragma once
 
 #include "protocol/state/core.h"
@@ -25,8 +26,8 @@ enum signal_kind {
 struct signal {
     uint8_t kind;
     uint64_t conversation, number; /* ids of the recalled request, or random ids for FIND_SLOT */
-    /* SLOT_FREE: free slots. SLOTS_FULL and SLOTS_CLOSED: waiting senders. Recalls and their
-     * responses: the provider's incarnation. */
+    /* SLOT_FREE: number of free slots. SLOTS_FULL and SLOTS_CLOSED: number of senders with queued
+     * messages. Recalls and their responses: the provider's incarnation. */
     uint32_t value;
 };
 
@@ -47,12 +48,12 @@ void signal_respond(ph_core* core,
 
 /* Whether the request's current provider has a recall of it pending, or has refused one. */
 bool recall_was_tried(const struct delivery* request);
-/* Starts to recall a queued request, which then goes to `target`. NULL: the router selects the next
- * provider. */
+/* Starts to recall a queued request, which then goes to `target`. If `target` is NULL, the router
+ * selects the next provider. */
 void recall_start(ph_core* core, struct delivery* request, const ph_id* target);
 /* Handles RECALLED or NOT_RECALLED. Returns the request, or NULL if no such recall is pending. If
- * the request stays and its target slot has not expired, sets `unused_target` to that slot's
- * provider. */
+ * the request remains at `peer`, and the free slot chosen for it has not expired, sets
+ * `unused_target` to that slot's provider. */
 struct delivery* recall_responded(ph_core* core,
                                   struct path* peer,
                                   const struct signal* response,
@@ -69,7 +70,8 @@ void pool_upload_progressed(ph_core* core, const struct delivery* upload);
 void pool_ack_flags(ph_core* core, struct path* peer, const struct frame* frame);
 /* Handles an ACK frame's queue status. Returns the pool of the request that it names, or NULL. */
 struct pool* pool_take_status(ph_core* core, struct path* peer, const struct frame* frame);
-/* The request that gets the next free slot: a last retry, or else a queued one. May be NULL. */
+/* Returns the request that gets the next free slot: a request that waits in this caller for its
+ * last retry, or else one that is queued at a provider. NULL if there is none. */
 struct delivery* pool_next_request(const ph_core* core, struct pool* pool);
 
 /* --- free_slots.c: the slots that providers have announced to the caller --- */

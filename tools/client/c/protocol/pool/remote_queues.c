@@ -6,16 +6,17 @@
 #include "protocol/pool/pool.h"
 #include "protocol/transport/transport.h"
 
-/* A request of this size stays during a slow upload, however large the upload is. */
+/* A request of at least this size is not moved during a slow upload, however large the upload
+ * is. */
 enum { LARGE_BYTES = 64 << 10 };
 
 /* An upload counts as slow after this long, plus four RTTs for slow start. */
 static const uint64_t kSlowUpload = 50 * MS;
-/* A queued request has been reported as such by this long after it was accepted. */
+/* If a request is queued, its provider reports that within this time of accepting it. */
 static const uint64_t kReported = 200 * MS;
 
-/* A standalone request moves with a new conversation id. It must not move after a retry for
- * silence, or the silent provider could run it again. */
+/* A standalone request moves with a new conversation id. It must not move once it has been retried
+ * because a provider was silent, or the silent provider could run it again. */
 static bool may_move(const struct delivery* request) {
     return request->state == ACCEPTED && is_for_any(request) && !is_redirected(request) &&
            !has_parts(request) && !recall_was_tried(request) &&
@@ -54,8 +55,9 @@ void pool_upload_progressed(ph_core* core, const struct delivery* upload) {
     }
 }
 
-/* A move sends the payload again. While uploads of a similar size wait for the uplink, that delays
- * them by as much as it gains. A draining provider may not run the request at all. */
+/* A move sends the payload again. While uploads of a similar size wait for the uplink, a move
+ * delays them by as much time as it saves. A request at a draining provider is exempt, because that
+ * provider may not run it at all. */
 static bool would_delay_uploads(const ph_core* core, const struct delivery* request) {
     return core->now < core->moves.uploading_until && request->fragments.count > 1 &&
            request->bytes >= min_u64(core->moves.upload_bytes / 8, LARGE_BYTES) &&
@@ -82,8 +84,8 @@ static struct delivery* reachable_in_time(const ph_core* core, struct delivery* 
     return oldest;
 }
 
-/* Also removes from the pool the requests that seem to have started. If that is wrong, their
- * provider later names them as the head of its queue. */
+/* Also removes from the pool the requests that seem to have started. A request that is in fact
+ * still queued is added again when its provider reports it as the head of its queue. */
 struct delivery* pool_next_request(const ph_core* core, struct pool* pool) {
     if (!list_is_empty(&pool->last_retries)) {
         return CONTAINER_OF(pool->last_retries.next, struct delivery, mobility.in_pool);
@@ -105,8 +107,8 @@ struct delivery* pool_next_request(const ph_core* core, struct pool* pool) {
     return NULL;
 }
 
-/* Recalls a turn of a conversation for a handover. The turn stays if later ones may already be at
- * another provider, as after a withdrawal of the offer. */
+/* Recalls a request that is part of a conversation, for a handover. The request is not recalled if
+ * later requests may already be at another provider, as after a withdrawal of the offer. */
 static void recall_ordered(ph_core* core, struct delivery* request) {
     const struct sequence* const sequence = request->sequence;
     if (sequence != NULL && may_move(request) && sequence->direct &&
@@ -148,7 +150,8 @@ struct pool* pool_take_status(ph_core* core, struct path* peer, const struct fra
         queue->state = queue->state == QUEUE_EMPTY ? QUEUE_UNKNOWN : queue->state;
         return NULL;
     }
-    /* After a lost queue status, the requests behind the head may have left their pools too. */
+    /* If a queue status was lost, the requests behind the head may also have been removed from
+     * their pools as started. Add them again. */
     for (struct link* at = peer->deliveries.previous;
          queue->state != QUEUE_OCCUPIED && at != &head->route.in_path;
          at = at->previous) {

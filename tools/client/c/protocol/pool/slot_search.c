@@ -19,16 +19,18 @@ enum {
     SILENT_PROBES_MAX = 4,
 };
 
-/* The pause after each BURST of misses doubles from kPauseFirst to kPauseMax. With more than
- * MANY_CALLERS, it grows with their number, up to kManyCallersPauseMax. */
+/* The pause after every BURST unsuccessful probes doubles from kPauseFirst to kPauseMax. If more
+ * than MANY_CALLERS wait at the provider, the pause grows with their number, up to
+ * kManyCallersPauseMax. */
 static const uint64_t kPauseFirst = 12 * MS, kPauseMax = 400 * MS, kManyCallersPauseMax = 5000 * MS;
-/* Minimum pause per searching pool, which bounds the probe rate over many capabilities. */
+/* The minimum pause is this times the number of pools that are probing, which bounds the probe rate
+ * over many capabilities. */
 static const uint64_t kPausePerPool = 20 * MS;
 static const uint64_t kLook = 25 * MS; /* recheck interval for a pool that sends no probe */
-/* Pause under a rate limit, and the cap on contended_pause(). It gives half the rate of the pings
- * for one request. */
+/* Pause between probes under a rate limit, and the cap on contended_pause(). Probes then have half
+ * the rate of the pings for one request. */
 static const uint64_t kSparingPause = 1000 * MS;
-/* Probes stay sparing for this long after a rate limit has refused a frame. */
+/* kSparingPause applies for this long after a rate limit has refused a frame. */
 static const uint64_t kLimitLasts = 30000 * MS;
 
 static bool is_at(const struct delivery* request, const struct path* peer) {
@@ -58,8 +60,9 @@ static struct delivery* fill_free_slots(ph_core* core, struct pool* pool) {
     return request;
 }
 
-/* The callers that wait at a provider all probe, so they divide one probe per kPauseMax among them,
- * in proportion to their requests. No pause is much longer than the wait so far. */
+/* Returns the pause between probes when several callers wait at a provider. They all probe, so they
+ * divide one probe per kPauseMax among them, in proportion to their requests. The pause is never
+ * much longer than `oldest` has already waited. */
 static uint64_t contended_pause(const ph_core* core,
                                 const struct pool* pool,
                                 const struct delivery* oldest,
@@ -181,7 +184,7 @@ static struct pool* pool_with_probe(const ph_core* core, uint64_t probe) {
     return NULL;
 }
 
-/* Whether a provider that would queue the request is still the better place for it. */
+/* Whether the request should move to `peer`, although `peer` has reported no free slot. */
 static bool is_better_queue(const struct delivery* request,
                             const struct path* peer,
                             uint32_t waiting_senders) {
@@ -272,7 +275,7 @@ void pool_replied(ph_core* core, const struct delivery* request, struct path* pe
         return;
     }
     peer->free_slots.count = 0;
-    /* Providers of release 1.3.0 announce nothing, so a probe has to ask. */
+    /* Providers of release 1.3.0 do not announce free slots, so ask with a probe. */
     if (has_backlog && request->state == ACCEPTED && peer->queue.state == QUEUE_EMPTY &&
         peer->queue.flags == 0 && core->now >= request->mobility.accepted_at + QUEUED_MS * MS) {
         set_hint(pool, request, peer);

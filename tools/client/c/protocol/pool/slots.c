@@ -11,7 +11,8 @@ static const uint64_t kFast = 20 * MS;
 static const uint64_t kImmediate = 1000 * MS;
 /* A slot offered to a caller stays reserved for this long, plus four RTTs to the router. */
 static const uint64_t kPromise = 20 * MS;
-/* How long a failing provider raises its reported load: doubles from the first to the maximum. */
+/* How long a failing provider raises its reported load. The time doubles with each penalty, from
+ * kPenaltyFirst to kPenaltyMax. */
 static const uint64_t kPenaltyFirst = 4000 * MS, kPenaltyMax = 32000 * MS;
 /* First period in which a failing capability takes no moved requests. Each further one is four
  * times as long. */
@@ -20,7 +21,8 @@ static const uint64_t kPauseFirst = 25 * MS;
 enum { PAUSES_MAX = 5 }; /* the pause grows until the fifth, which lasts 6.4 s */
 
 void ph_core_set_slots(ph_core* core, unsigned slots) {
-    core->inbox.serves_id = true; /* a C application has one queue for all messages */
+    /* A C application has one queue, so messages to its id use the FOR_HANDLERS account too. */
+    core->inbox.serves_id = true;
     core->inbox.handlers_max = slots != 0 ? slots : SIZE_MAX;
 }
 
@@ -64,16 +66,17 @@ size_t slots_count_free(ph_core* core) {
     return account->loans != 0 ? 0 : slots - min_u64(slots, core->quotas.sums.held[HANDLERS]);
 }
 
-/* Only a success clears the failures, so the provider must take a request again after a pause. The
- * pause grows with each failed attempt, but not with a burst of invalid requests. */
+/* Stops accepting moved requests for a failing capability for a while. The pause must end, because
+ * only a successful request clears the failures. Only a failure after a pause has ended lengthens
+ * the next pause, so a burst of invalid requests does not. */
 static void pause_moves(struct health* health, uint8_t bucket, uint64_t now) {
     uint8_t* const pauses = &health->pauses[bucket];
     *pauses += now >= health->paused_until[bucket] && *pauses < PAUSES_MAX ? 1 : 0;
     health->paused_until[bucket] = now + (kPauseFirst << 2 * (*pauses - 1));
 }
 
-/* Two immediate failures in a row mark a capability as failing, and successes clear that. An error
- * code usually blames the request, so it takes eight of those. */
+/* Two immediate failures in a row mark a capability as failing, and successes clear that. A failure
+ * with an error code is usually the request's fault, so it takes eight such failures. */
 static void update_health(struct health* health,
                           uint8_t bucket,
                           enum reply_kind reply,
@@ -122,8 +125,8 @@ bool slots_are_open(ph_core* core, const char* capability) {
     return is_selectable(core) && offers_cover(&core->offers.wanted, capability);
 }
 
-/* No slot is announced for a pattern: it becomes a standby once any agent offers the exact name,
- * which only the router knows. */
+/* No slot is announced for a capability offered as a pattern. Its provider becomes a standby once
+ * any agent offers the exact name, and only the router knows when that happens. */
 bool slots_may_announce(const ph_core* core, const struct job* job) {
     return job != NULL && job->extended && !job->is_ordered && job->count.offer != NULL &&
            !job->count.offer->is_pattern && core->inbox.account[FOR_HANDLERS].senders == 0 &&
