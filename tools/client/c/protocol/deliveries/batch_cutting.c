@@ -12,7 +12,8 @@ static const uint64_t kLeadLook = 25 * MS;
  * individually. */
 static const uint64_t kOverdue = 100 * MS;
 
-/* Values of `room` that give each piece one record, or all of them. */
+/* Values of `room`: kSingle gives each piece one record, and kWhole puts all records in one
+ * piece. */
 static const size_t kSingle = 0, kWhole = SIZE_MAX;
 
 bool takes_batches(const struct path* peer) {
@@ -145,7 +146,7 @@ static void send_lead(ph_core* core, struct delivery* batch) {
     if (lead == NULL) {
         return;
     }
-    if (is_capability_batch(lead)) { /* there was no memory for the first message */
+    if (is_capability_batch(lead)) { /* no memory for the lead's own delivery */
         batch_group_send_singly(core, lead, NULL);
         return;
     }
@@ -156,7 +157,9 @@ static void send_lead(ph_core* core, struct delivery* batch) {
         list_append(&all->leads, &lead->batching.leading);
         all->leads_look_at = min_u64(all->leads_look_at, core->now + kLeadLook);
     }
-    lead->origin->named |= is_best_effort(lead); /* an error that asks for the name may be lost */
+    /* Name the capability in the frame, since a router's error that asks for the name may be
+     * lost. */
+    lead->origin->named |= is_best_effort(lead);
     delivery_send(core, lead, NULL);
 }
 
@@ -227,7 +230,9 @@ static void look_at_lead(ph_core* core, struct delivery* lead) {
     struct delivery* const followers = lead->batching.partner;
     struct path* const origin = lead->origin;
     assert(lead->batching.state == LEAD && followers->state == WAITING);
-    if (followers->copies.first_at == 0) { /* saved here, since each refusal resets the lead's */
+    if (followers->copies.first_at == 0) {
+        /* Save the lead's first send time in the followers, since each refusal resets it in the
+         * lead. */
         followers->copies.first_at = lead->copies.first_at;
     }
     const bool sent = followers->copies.first_at != 0;

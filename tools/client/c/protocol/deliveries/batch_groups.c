@@ -22,7 +22,8 @@ enum {
 
 /* A pause this long ends a stream, unless messages are unacknowledged. */
 static const uint64_t kStreamGap = 5 * MS;
-/* A lead without an ACK is late after this time plus two RTTs; the next is for long streams. */
+/* A group's first message (its lead) is late after this time plus two RTTs without an ACK. The
+ * second constant applies to long streams. */
 static const uint64_t kLeadIsLate = 5 * MS;
 static const uint64_t kLeadOfLongStreamIsLate = 100 * MS;
 
@@ -78,8 +79,9 @@ static void start_group(ph_core* core, struct batch_group* group) {
 }
 
 /* Whether the oldest message to the capability has waited too long for its ACK. A provider that
- * reads only single frames sends no ACK, and few messages should wait for it. In a long stream,
- * though, the provider has more likely paused, and single frames would overflow its socket. */
+ * cannot read batches sends no ACK, so the wait is short and few messages are held back. A long
+ * stream waits longer: its provider has more likely paused, and unbatched frames would overflow
+ * that provider's socket. */
 static bool has_late_lead(const struct path* origin, uint64_t now) {
     if (list_is_empty(&origin->deliveries)) {
         return false;
@@ -106,8 +108,8 @@ static size_t records_allowed(const struct path* origin,
 }
 
 /* Finds the open group that matches `like`. NULL: there is none, and `*count` is the number of open
- * groups. A named conversation has one group for all strategies, or its messages would overtake
- * each other. */
+ * groups. A named conversation uses one group for all addressing modes, or its messages would
+ * overtake each other. */
 static struct batch_group* find_group(ph_core* core,
                                       const struct batch_group* like,
                                       size_t* count) {

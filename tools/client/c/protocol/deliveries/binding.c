@@ -8,7 +8,7 @@
 /* With a higher RTT to the router, frames name their capability from the start, because an extra
  * round trip to ask for the name would be too slow. */
 static const uint64_t kNameAtOnce = 50 * MS;
-/* How long a stated incarnation is trusted for a request that is never retried. */
+/* How long a peer's reported incarnation is trusted for a request that is never retried. */
 static const uint64_t kIncarnationLasts = 3000 * MS;
 
 void join_path(struct delivery* delivery, struct path* path) {
@@ -19,8 +19,9 @@ void join_path(struct delivery* delivery, struct path* path) {
     ++path->delivery_count;
 }
 
-/* A PH_NEVER request needs a recently stated incarnation. After an unnoticed restart, a lost
- * request would seem to have reached the previous process. */
+/* Whether the peer's incarnation is known. For a PH_NEVER request, the peer must have reported it
+ * recently: after an unnoticed restart, a lost request would seem to have reached the old
+ * process. */
 static bool knows_incarnation(const ph_core* core,
                               const struct delivery* delivery,
                               const struct path* peer) {

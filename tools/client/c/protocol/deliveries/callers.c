@@ -13,14 +13,15 @@ static const uint64_t kPingMissed = 560 * MS;
 static const uint64_t kAuthorized = 2000 * MS;
 /* Silence after which a caller that routers do not know counts as gone. */
 static const uint64_t kLapsed = 10000 * MS;
-/* Messages are held up once no handler has taken any for this long. */
+/* Queued messages count as held up once no handler has taken a message for this long. */
 static const uint64_t kHeldUp = 1 * MS;
-/* A stream that holds up others fails after kUnread without progress. For kHurried after that, the
- * streams of its tenant get only kUnreadAgain. */
+/* A reply stream that holds up other callers fails after kUnread without progress. For the next
+ * kHurried, the streams of the same tenant fail after only kUnreadAgain. */
 static const uint64_t kUnread = 1000 * MS, kUnreadAgain = 10 * MS, kHurried = 30000 * MS;
-/* How long a caller gets no new stream after one has failed as unread. */
+/* How long a caller gets no new reply stream after a stream has failed because it was not read. */
 static const uint64_t kNoStreams = 10000 * MS;
-/* Silence that makes a reply stalled; a router failover is shorter. */
+/* A reply counts as stalled after its caller has been silent for this long. A router failover takes
+ * less time. */
 static const uint64_t kOutage = 3000 * MS;
 
 void callers_open(struct callers* all) {
@@ -132,8 +133,9 @@ static bool holds_up_other_tenants(const struct quotas* all, const struct tenant
                tenant->sums.held[INBOX_MESSAGES] + all->unknown.sums.held[INBOX_MESSAGES];
 }
 
-/* Frees a blocked handler that holds up others. The handler may first run ahead of its caller, so
- * that most streams complete; a stream that then stalls fails. False: it stays blocked. */
+/* Frees a handler that is blocked on its reply stream and holds up other callers. First, the
+ * handler may buffer more parts ahead of its caller, so that most streams complete. If the stream
+ * then stalls, it fails. False: the handler stays blocked. */
 static bool unblock(ph_core* core, struct job* job, uint64_t held_up_for) {
     struct sender* const caller = job->caller;
     const bool is_hurried = core->now < caller->tenant->hurried_until;

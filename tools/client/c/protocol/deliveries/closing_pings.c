@@ -45,7 +45,8 @@ bool closing_pings_are_pending(const ph_core* core) {
 }
 
 bool closing_ping_accept(struct path* provider, uint64_t now) {
-    path_set_gone(provider, true, now); /* later turns select another provider */
+    /* Later messages of this provider's conversations select another provider. */
+    path_set_gone(provider, true, now);
     const struct link* const all = &provider->deliveries;
     for (const struct link* at = all->next; at != all; at = at->next) {
         const struct delivery* const each = CONTAINER_OF(at, struct delivery, route.in_path);

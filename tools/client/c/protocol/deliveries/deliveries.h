@@ -10,8 +10,8 @@ void join_path(struct delivery* delivery, struct path* path);
 /* Starts sending the delivery to `receiver`; NULL: to its capability. A batch must already be cut
  * to suit that receiver. */
 void delivery_send(ph_core* core, struct delivery* delivery, const ph_id* receiver);
-/* Like delivery_send(), for a request whose provider is expected to have a free slot. If that
- * provider declines, the router selects another. */
+/* Like delivery_send(), for a request whose provider is expected to have an idle handler (a free
+ * slot). If that provider declines, the router selects another. */
 void request_send_to_slot(ph_core* core, struct delivery* request, const ph_id* provider);
 /* Takes ownership of the probe and sends it. False: no memory. */
 bool probe_start(ph_core* core, struct delivery* probe);
@@ -41,8 +41,8 @@ void provider_select(ph_core* core, struct delivery* delivery);
 /* Counts a request that the provider has accepted. The provider is pinged while it holds any. */
 void provider_watch(ph_core* core, struct path* peer);
 void provider_watch_due(ph_core* core, struct path* peer);
-/* Pings a provider. A router's error shows that it is gone, and its ACK whether it has
- * restarted. */
+/* Pings a provider. An error from a router shows that the provider is gone; the provider's ACK
+ * shows whether it has restarted. */
 void provider_ping(ph_core* core, struct path* peer);
 /* Like provider_ping(), from a provider to its caller. Access rules treat this ping as a reply. */
 void caller_ping(ph_core* core, struct path* peer);
@@ -53,15 +53,17 @@ void release_fragments(ph_core* core, const struct delivery* delivery, const ph_
 /* --- last_retries.c --- */
 /* Whether this is the request's last retry, and its capability's providers have queues. */
 bool last_retry_must_wait(const ph_core* core, const struct delivery* request);
-/* Holds the request until a slot is free or its timer fires. Call it after delivery_reset(). */
+/* Holds the request until a provider has an idle handler, or until the request's timer fires. Call
+ * it after delivery_reset(). */
 void last_retry_wait(ph_core* core, struct delivery* request);
 /* Ends the wait and sends the request to `provider`; NULL: the router selects one. */
 void last_retry_send(ph_core* core, struct delivery* request, const ph_id* provider);
-/* Sends the waiting requests that must fail if their capability has no provider. */
+/* Sends those of the pool's waiting last retries that must fail if the capability has no provider.
+ * The router selects their provider. */
 void last_retries_give_up(ph_core* core, struct pool* pool);
 
 /* --- batch_cutting.c --- */
-/* Batching pause after a provider or a policy has not accepted a batch. */
+/* How long batching pauses after a provider or a policy has not accepted a batch. */
 enum { ALONE_MS = 10000 };
 
 bool takes_batches(const struct path* peer);
@@ -78,7 +80,8 @@ size_t batch_room(const ph_core* core,
 bool batch_group_cut(ph_core* core, struct delivery* batch, const ph_id* receiver);
 /* Ends the batch and sends each message individually to `receiver`; NULL: to the capability. */
 void batch_group_send_singly(ph_core* core, struct delivery* batch, const ph_id* receiver);
-/* Unlinks a lead and its followers. Returns the other of the two; NULL: there is none. */
+/* Unlinks a batch group's first message (its lead) from the rest (its followers). `delivery` is
+ * either of the two. Returns the other, or NULL if there is none. */
 struct delivery* batch_group_separate(struct delivery* delivery);
 /* Sends the followers of overdue leads individually. */
 void leads_due(ph_core* core);
@@ -86,7 +89,7 @@ void leads_due(ph_core* core);
 /* --- sequences.c --- */
 /* Like delivery_send(), but it cuts a batch first. */
 void delivery_dispatch(ph_core* core, struct delivery* delivery, const ph_id* receiver);
-/* Gives the followers of a lead a new lead, because a policy redirects this one. */
+/* Gives the followers of `lead` a new lead, because a policy redirects `lead`. */
 void batch_group_dismiss_lead(ph_core* core, struct delivery* lead);
 /* Takes ownership of the delivery, and sends it or queues it in its sequence. False: no memory. */
 bool delivery_start(ph_core* core, struct delivery* delivery);
@@ -98,11 +101,12 @@ void sequence_advance(ph_core* core, struct sequence* sequence);
 void leave_sequence(ph_core* core, struct delivery* delivery, bool arrived);
 /* Removes the delivery from its sequence, if it has one, and makes it unordered. */
 void sequence_detach(ph_core* core, struct delivery* delivery);
-/* Whether the request may leave a silent provider now. A conversation's turns leave one at a
- * time. */
+/* Whether the request may move away from a silent provider now. The requests of a conversation move
+ * one at a time. */
 bool sequence_may_depart(const struct delivery* request);
 void sequence_depart(ph_core* core, struct delivery* request);
-/* Lets the later turns proceed: another provider has the departed request, or it has ended. */
+/* Lets the conversation's later messages proceed after sequence_depart(): another provider has
+ * accepted `request`, or `request` has ended. */
 void sequence_end_departure(ph_core* core, struct delivery* request);
 /* Records that the provider has acknowledged the request, so only the reply is outstanding. */
 void mark_accepted(ph_core* core, struct delivery* request);
@@ -127,8 +131,9 @@ enum { PROBE_WINDOW = 32 }; /* a search with more providers to ask paces its pro
 
 enum { LISTING_MS = 2000 }; /* timeout of a query for providers */
 
-/* Lists the providers while a message has no ACK. A provider that has started the message may stall
- * until its lease expires, and an older or restarted router then no longer lists it. */
+/* Queries the capability's providers while a message has no ACK. A provider that has started the
+ * message may stall until its lease expires, and an older or restarted router then no longer lists
+ * that provider. */
 void search_note(ph_core* core, struct delivery* delivery);
 /* Abandons the query of search_note(), whose list exceeds one page. The router's record of former
  * providers replaces that list. */
@@ -150,17 +155,19 @@ const ph_id* next_vanished(ph_core* core,
                            size_t* at);
 
 /* --- departures.c --- */
-/* Whether this provider may hold a message or request, and the router can tell if it is gone. */
+/* Whether this provider may hold a message, and the router can tell whether the provider is
+ * gone. */
 bool departure_matters(const ph_core* core, const struct path* peer);
-/* Queries the router, if that matters and is due. */
+/* Asks the router whether the provider is gone, if departure_matters() and a query is due. */
 void departure_ask(ph_core* core, struct path* peer);
 void departure_told(ph_core* core, struct path* peer, const struct frame* reply);
 /* The router's verdict on a missing provider; PEER_MAY_RUN if there is no recent one. */
 enum departure_verdict departure_of(const ph_core* core, const struct path* peer);
 
 /* --- search.c --- */
-/* Starts a search for the provider that has the message. If none has it, it goes to `candidate`,
- * which may be NULL. `offered`: how long the candidate's registration has been unchanged. */
+/* Starts a search for the provider that has the message. If no provider has it, the message goes to
+ * `candidate`, which may be NULL. `offered`: how long the candidate's registration has been
+ * unchanged. */
 void search_start(ph_core* core,
                   struct delivery* delivery,
                   const ph_id* candidate,
@@ -172,7 +179,7 @@ void search_probe_responded(ph_core* core, struct delivery* probe, ph_error erro
 /* Starts the queries that searches wait for. */
 void searches_due(ph_core* core);
 /* Handles a provider list that exceeds one page. Searches that can ask for a shorter list, or have
- * tried that, leave the query and start another. */
+ * already done so, stop waiting for this query and start another. */
 void searches_meet_long_list(ph_core* core, struct link* searches);
 void paced_probes_send(ph_core* core);
 uint64_t paced_probes_due(const ph_core* core);
@@ -197,15 +204,15 @@ void job_fail(
 /* Fails the caller's jobs that arrived before `before` and have no reply yet, since no reply would
  * reach the caller. */
 void fail_jobs(ph_core* core, struct sender* caller, uint64_t before, ph_error cause);
-/* Sends failures for the replies that were abandoned while the caller was absent. Its ping shows
- * that it may still wait for them. */
+/* Sends failures for the replies that were abandoned while the caller was absent. Call it when the
+ * caller pings, which shows that it may still wait for those replies. */
 void fail_given_up(ph_core* core, const ph_id* caller);
 /* Ends all deliveries with PH_CLOSED. */
 void deliveries_end(ph_core* core);
 
 /* --- callers.c --- */
 
-/* The longest silence of a live peer that gets no ACKs, and therefore backs off. */
+/* The longest gap between frames from a live peer that gets no ACKs and therefore backs off. */
 enum { STOPPED_BUT_HEARD_MS = 2500 };
 
 void callers_open(struct callers* all);
@@ -218,20 +225,21 @@ bool replies_make_room(ph_core* core, size_t weight);
 uint64_t callers_due(ph_core* core);
 
 /* --- moving.c --- */
-/* Sends the picked messages anew: with `same`, to the agent `gone` again, or else to their
- * capabilities. Those that cannot be retried fail with `code`. If a message is in a sequence, all
- * open messages of that sequence must be picked, in order. */
+/* Sends the picked messages anew: to the agent `gone` again if `same` is set, or else to their
+ * capabilities. Messages that cannot be retried fail with `code`. If a message is in a sequence,
+ * all open messages of that sequence must be picked, in order. */
 void deliveries_move(
     ph_core* core, struct link* picked, struct path* gone, ph_error code, bool same);
-/* Moves an accepted request and the later ones of its conversation, which the provider has said it
- * will not start. */
+/* Sends an accepted request and the later requests of its conversation anew, because their provider
+ * has said that it will not start them. */
 void request_take_back(ph_core* core, struct delivery* request, struct path* peer);
 
 /* --- unreachable.c --- */
 /* A conversation leaves a provider that is unreachable for this long: the default lease. */
 enum { UNREACHABLE_MS = 30000 };
 
-/* Moves what can safely leave an agent that routers cannot reach, but that may not be gone. */
+/* Moves messages and conversations away from an agent that routers cannot reach, where that is
+ * safe. The agent may still be alive. */
 void unreachable_leave(ph_core* core, struct path* peer);
 /* Handles the result of the query that unreachable_leave() has started. */
 void unreachable_listed(ph_core* core,
@@ -242,7 +250,7 @@ void unreachable_listed(ph_core* core,
 /* --- timing.c --- */
 enum { STALL_MS = 500 }; /* a timer this late shows that the process has stalled */
 
-/* Whether this process has just stalled, so that its RTO counts are too low. */
+/* Whether this process has just stalled, so that its paths have counted too few expired RTOs. */
 static inline bool has_stalled(const ph_core* core) {
     return core->now > add_saturating(core->deliveries.due_at, STALL_MS * MS) ||
            core->now < core->deliveries.stalled_until;

@@ -12,7 +12,7 @@ static const uint64_t kAskAgainMin = 50 * MS, kAskAgainMax = 1000 * MS;
 static const uint64_t kVerdictLasts = 3000 * MS;
 
 /* Whether the delivery needs to know for sure that its provider is gone. A request that is never
- * retried may fail on a guess, since no other provider gets it. */
+ * retried may fail on a mere suspicion, since no other provider will run it. */
 static bool depends_on_provider(const struct delivery* delivery) {
     if (is_probe(delivery) || delivery->retry_policy == PH_NEVER) {
         return delivery->role == ROLE_STATUS_PROBE;

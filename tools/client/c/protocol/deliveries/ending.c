@@ -109,7 +109,8 @@ static void tell_blocked(ph_core* core, struct job* job, ph_error cause, unsigne
     job_fail(core, job, text, code, attempt);
 }
 
-/* Sends failures anyway: the caller may be alive after all, and must not wait for its timeout. */
+/* Sends the failures although the caller seems gone: it may be alive after all, and must not have
+ * to wait for its timeout. */
 void fail_jobs(ph_core* core, struct sender* caller, uint64_t before, ph_error cause) {
     while (!list_is_empty(&caller->awaiting_reply) &&
            CONTAINER_OF(caller->awaiting_reply.next, struct job, awaiting_reply)->came_at <
@@ -154,8 +155,8 @@ static void ping_ended(ph_core* core, const struct delivery* ping, ph_error erro
     }
 }
 
-/* Counts a finished part. Progress takes 16 parts or 256 KiB, so that a caller cannot keep a stream
- * alive by reading a part now and then. */
+/* Counts a finished part of a reply stream. Only 16 parts or 256 KiB count as progress, so that a
+ * caller cannot keep a stream alive by reading a part now and then. */
 static void count_progress(const ph_core* core, struct job* job, size_t bytes) {
     enum { PROGRESS_BYTES = 256 << 10, PROGRESS_PARTS = 16 };
 

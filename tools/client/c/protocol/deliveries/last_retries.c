@@ -5,7 +5,8 @@
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
 
-/* The longest wait for a free slot. A request also waits at most half of its remaining time. */
+/* The longest wait for a provider with an idle handler. A request also waits at most half of the
+ * time until its deadline. */
 static const uint64_t kWaitMax = 30000 * MS;
 /* Time from a provider's last ACK until it counts as gone. */
 static const uint64_t kDetection = 2000 * MS;

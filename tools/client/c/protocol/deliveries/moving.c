@@ -3,7 +3,8 @@
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 
-/* Gives the sequence a new id, since the next provider knows nothing of its numbers. */
+/* Gives the sequence a new id, since the next provider does not know the sequence numbers so
+ * far. */
 static void restart_sequence(ph_core* core, struct sequence* sequence, bool same) {
     for (struct link* at; (at = list_take(&sequence->open)) != NULL;) {
         struct delivery* const delivery = CONTAINER_OF(at, struct delivery, place.link);

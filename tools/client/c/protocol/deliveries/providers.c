@@ -7,15 +7,16 @@ static const uint64_t kWatch = 500 * MS; /* ping interval while a provider holds
 /* On a saturated uplink, a provider is pinged only after this long without an ACK, or after
  * kProviderPing and one RTT without any frame. */
 static const uint64_t kWatchSaturated = 3000 * MS;
-/* A live provider has pinged by then; see needs_ping(). */
+/* A live provider pings a silent caller within this time; see needs_ping(). */
 static const uint64_t kProviderPing = 750 * MS;
 static const uint64_t kPing = 3000 * MS; /* how long a ping is retransmitted */
-/* Lifetime of a cancellation. After that, the receiver can evict the fragments by itself. */
+/* Lifetime of a CANCEL probe. After that, the receiver can evict the fragments by itself. */
 static const uint64_t kRelease = 2000 * MS;
 
 void keep_provider(const struct delivery* delivery, const struct path* peer) {
     struct sequence* const sequence = delivery->sequence;
-    /* While a turn is in flight to the capability, only that turn's ACK selects the provider. */
+    /* While a message of the sequence is in flight to the capability, only the ACK of that message
+     * selects the provider. */
     if (sequence != NULL && !sequence->direct &&
         (is_numbered(delivery) || first_open(sequence) == NULL)) {
         sequence->basic = peer->basic;
@@ -135,8 +136,8 @@ void provider_watch_due(ph_core* core, struct path* peer) {
     timer_set(&core->deliveries.timers, &peer->timer, peer->watch_at);
 }
 
-/* Replies and batches are not cancelled, since that would also block what reuses their ids: a
- * failure after a reply, or a record after its batch. */
+/* Replies and batches are not cancelled, since the receiver would then also block later messages
+ * with the same ids: a failure that replaces the reply, or a record resent from the batch. */
 void release_fragments(ph_core* core, const struct delivery* delivery, const ph_id* agent) {
     const struct path* const peer = agent != NULL ? path_find(core, agent) : NULL;
     if (delivery->fragments.count == 1 || (delivery->flags & PACKED) != 0 ||

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Finds out whether any provider has a message, before one that has not seen it may start it.
- * Searches for one capability share a query. A failed search restarts with the next "not seen". */
+/* Finds out whether any provider already has a message, before a provider that has not seen the
+ * message may start it. Searches for one capability share a query. A failed search restarts with
+ * the next NOT_SEEN ACK. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
@@ -8,13 +9,14 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-/* How much slower than the message the query may reach the router. */
+/* How much longer a provider query may take to reach the router than the message took. */
 static const uint64_t kSlack = 50 * MS;
 static const uint64_t kNews = 2000 * MS; /* time for a registration to reach all routers */
 
 /* Interval between searches while the router is unsettled. */
 static const uint64_t kSettling = 150 * MS;
-/* A search that outlasts both this time and four RTOs lets the router select again. */
+/* If a search lasts longer than both this time and four RTOs, its candidate provider is stale, and
+ * the router selects a provider again. */
 static const uint64_t kFreshCandidate = 100 * MS;
 static const uint64_t kRecheck = 30 * MS; /* time for a router to announce a new provider */
 
@@ -120,9 +122,9 @@ static uint64_t period_start(const ph_core* core, const struct delivery* deliver
     return first_at - min_u64(first_at, slack);
 }
 
-/* Lists the providers again. Another router may have given the first copy to a provider that was
- * too new for the first list. Now that the listed providers have responded, that copy has passed
- * its router. */
+/* Lists the providers again. Another router may have given the message's first copy to a provider
+ * that was too new for the first list. Now that the listed providers have responded, that copy can
+ * no longer be on its way to a router. */
 static void recheck(ph_core* core, struct search* search) {
     const ph_address* const to = &search->delivery->to;
     struct query* query = search->narrowing == NARROW ? NULL : core->queries;
@@ -155,9 +157,9 @@ static void proceed_if_all_responded(ph_core* core, struct search* search) {
     }
 }
 
-/* The lease of a provider that has the message may expire just as it is probed. The search for a
- * message that went without any ACK then starts over, unless the router says that the provider is
- * gone. */
+/* The lease of a provider that has the message may expire just as the provider is probed. If the
+ * message has had no ACK at all, the search then starts over, unless the router confirms that the
+ * provider is gone. */
 void search_probe_responded(ph_core* core, struct delivery* probe, ph_error error) {
     struct search* const search = probe->search.running;
     list_remove(&probe->search.link);
@@ -271,8 +273,9 @@ void paced_probes_send(ph_core* core) {
     }
 }
 
-/* Sends a request to another provider, although the first may be alive. The first turn of a
- * conversation keeps its place, or the next turn could overtake it at the same provider. */
+/* Sends a request to another provider, although the current provider may be alive. A conversation's
+ * first message stays in its sequence, or the next message could overtake it at the same
+ * provider. */
 static void replace_provider(ph_core* core, struct delivery* request, const ph_id* agent) {
     if (!is_numbered(request) || request->sequence->direct) {
         sequence_depart(core, request);
@@ -292,14 +295,15 @@ static void choose_another(ph_core* core, struct search* search, const struct li
         chosen = is_other(core, search, &provider->id) ? provider : NULL;
     }
     search_end(core, search);
-    /* A part may have arrived during the query, or an earlier turn may have departed. */
+    /* During the query, a part of the reply may have arrived, or an earlier request of the
+     * conversation may have moved to another provider. */
     if (chosen != NULL && sequence_may_depart(request)) {
         replace_provider(core, request, &chosen->id);
     }
 }
 
-/* Whether the list has every provider that may have the message. An unsettled router can vouch only
- * for messages that it has forwarded itself. */
+/* Whether the list has every provider that may have the message. An unsettled router may not know
+ * all providers yet, so its list can be complete only for messages that it has forwarded itself. */
 static bool is_complete(const ph_core* core,
                         const struct delivery* delivery,
                         const struct listing* listing) {
@@ -308,7 +312,7 @@ static bool is_complete(const ph_core* core,
            (!listing->incomplete && !r->returning && delivery->copies.first_at >= r->joined_at);
 }
 
-/* Whether a provider may have left with the message, and nobody can tell. */
+/* Whether a provider that had the message may have disappeared, so that no probe can find out. */
 static bool has_lost_track(ph_core* core,
                            const struct delivery* delivery,
                            const struct listing* listing) {
@@ -325,7 +329,8 @@ static void list_again(ph_core* core, struct search* search) {
     core->searches_changed = true;
 }
 
-/* Only the router that has forwarded the first copy knows which providers it could choose from. */
+/* A shorter list requires the router that forwarded the message's first copy: only that router
+ * knows which providers it could choose from. */
 void searches_meet_long_list(ph_core* core, struct link* searches) {
     for (struct link *at = searches->next, *next; at != searches; at = next) {
         struct search* const search = CONTAINER_OF(at, struct search, link);
@@ -354,7 +359,7 @@ void searches_listed(ph_core* core, struct link* searches, const struct listing*
                                            has_lost_track(core, search->delivery, listing)))) {
             if (listing->unsettled) {
                 search->delivery->search.scope = ASK_ALL;
-                /* In case the next copy is lost too. */
+                /* Shorten the backoff as well, in case the next copy is lost too. */
                 search->delivery->retry.wait = kSettling / 4;
                 delivery_retransmit_within(core, search->delivery, kSettling);
             }

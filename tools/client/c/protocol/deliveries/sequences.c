@@ -37,7 +37,8 @@ static bool may_replace_provider(const struct delivery* delivery) {
     return delivery->retry_policy == PH_IF_SILENT && has_retries(delivery) && !has_parts(delivery);
 }
 
-/* Whether a turn is about to leave its provider, and must still precede the waiting ones. */
+/* Whether an earlier request of the sequence is about to move to another provider, and must arrive
+ * there before the sequence's waiting messages. */
 static bool awaits_earlier_seq(const struct sequence* sequence) {
     const struct link* const accepted = &sequence->accepted;
     for (const struct link* at = accepted->next;
@@ -146,8 +147,8 @@ void sequence_detach(ph_core* core, struct delivery* delivery) {
     }
 }
 
-/* Returns the turn that is next to leave this provider after silence, or NULL. It cannot pass a
- * turn without an ACK, which another provider may still get. */
+/* Returns the sequence's message that is next to move away from the silent provider `from`, or
+ * NULL. Later messages cannot pass an unacknowledged one, which another provider may still get. */
 static struct delivery* next_to_depart(const struct sequence* sequence, const struct path* from) {
     for (struct link* at = sequence->accepted.next; at != &sequence->accepted; at = at->next) {
         struct delivery* const each = CONTAINER_OF(at, struct delivery, place.link);
@@ -184,8 +185,8 @@ void sequence_end_departure(ph_core* core, struct delivery* request) {
     sequence->departed = NULL;
     --sequence->users;
     struct delivery* const first = first_open(sequence);
-    if (first != NULL &&
-        first->state == OUT_OF_ORDER) { /* the silent provider has resumed and holds this turn */
+    if (first != NULL && first->state == OUT_OF_ORDER) {
+        /* The silent provider has resumed, and holds `first` back as out of order. */
         delivery_retransmit(core, first, OUT_OF_ORDER, true);
     }
     struct delivery* const next = next_to_depart(sequence, path_find(core, &sequence->receiver));
@@ -207,7 +208,8 @@ void mark_accepted(ph_core* core, struct delivery* request) {
     if (request->sequence != NULL) {
         leave_sequence(core, request, true);
     } else if (request->place.left != NULL) {
-        /* A departed request keeps its place, in case it moves again. */
+        /* A request that has moved to another provider rejoins its sequence, in case it moves
+         * again. */
         request->sequence = request->place.left;
         ++request->sequence->users;
     }

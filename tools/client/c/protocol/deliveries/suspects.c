@@ -6,7 +6,7 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-/* No further survey starts for a provider list once this many probes are counted. */
+/* survey_all() asks about no further message once it has counted this many status probes. */
 enum { SURVEY_PROBES = 1024 };
 
 /* A message is silent after the longer of this time and two RTOs without an ACK. Any lease is
@@ -87,8 +87,8 @@ static bool is_listed_suspect(ph_core* core,
            is_suspect(core, delivery, &listed->id);
 }
 
-/* Asks the listed providers about the message while they are still registered, so that one that
- * goes silent later does not block the search. Returns an upper bound on the probes sent. */
+/* Asks the listed providers about the message while they are still registered, so that a provider
+ * that goes silent later does not block the search. Returns an upper bound on the probes sent. */
 static size_t survey(ph_core* core, struct delivery* delivery) {
     const struct path* const path = delivery->path;
     if (delivery->state != RETRANSMITTING || is_probe(delivery) || is_redirected(delivery) ||
@@ -117,8 +117,8 @@ static size_t survey(ph_core* core, struct delivery* delivery) {
     return path->listed_count;
 }
 
-/* Surveys the messages to a capability, up to SURVEY_PROBES. The remaining messages benefit too,
- * since a provider that was asked announces its deregistration. */
+/* Calls survey() for the messages to a capability, up to SURVEY_PROBES probes. The remaining
+ * messages benefit too, since every probed provider will tell this agent when it deregisters. */
 static void survey_all(ph_core* core, const struct path* path) {
     if (path->listed_count < 2 || path->listed_count > PROBE_WINDOW ||
         core->now < path->outage.basic_until || uplink_is_saturated(core)) {

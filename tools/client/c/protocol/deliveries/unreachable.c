@@ -4,7 +4,7 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-/* How long after a copy a router may still refuse it. */
+/* How long after a copy of a message was sent a router's error for it may still arrive. */
 static const uint64_t kErrorDelay = 1500 * MS;
 
 static bool has_selected_provider(const struct delivery* delivery) {
@@ -17,8 +17,9 @@ static bool leads_conversation(const struct delivery* delivery) {
            first_open(delivery->sequence) == delivery;
 }
 
-/* Queries the capability's providers. A caller that was idle does not know when the outage began.
- * Its router does, and omits a provider that has been out of reach for UNREACHABLE_MS. */
+/* Queries the capability's providers. A caller that was idle does not know since when `peer` has
+ * been unreachable. The router knows, and omits a provider that is unreachable for
+ * UNREACHABLE_MS. */
 static void list_alternatives(ph_core* core, const struct path* peer, const ph_address* to) {
     for (const struct query* each = core->queries; each != NULL; each = each->next) {
         if (same_id(&each->unreachable, &peer->id) && same_id(&each->to.id, &to->id)) {
@@ -50,7 +51,8 @@ void unreachable_leave(ph_core* core, struct path* peer) {
     deliveries_move(core, &moved, peer, peer->code, false);
 }
 
-/* Whether a move would help a message, and would fail none that may yet prove undelivered. */
+/* Whether moving the sequence to another provider would help at least one message, and would not
+ * fail a message that a router's error may still show to be undelivered. */
 static bool is_worth_moving(const ph_core* core, const struct sequence* sequence) {
     bool helps = !list_is_empty(&sequence->waiting);
     for (const struct link* at = sequence->open.next; at != &sequence->open; at = at->next) {

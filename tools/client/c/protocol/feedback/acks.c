@@ -192,8 +192,8 @@ static void held(ph_core* core, struct delivery* delivery, const struct ack* r) 
     sequence_advance(core, delivery->sequence);
 }
 
-/* Whether an ACK of fragments counts, and notes the redirect's target. False: the ACK is from a
- * receiver that had the fragments before the redirect. */
+/* Whether an ACK of fragments counts. For a redirected message, also records the redirect's target.
+ * False: the ACK is not from that target, but from a receiver that had fragments before. */
 static bool is_redirect_target(struct delivery* delivery,
                                const struct path* peer,
                                unsigned attempt) {
@@ -280,8 +280,8 @@ static void not_seen(ph_core* core, struct delivery* delivery, const struct ack*
     }
 }
 
-/* Whether the provider of a refused message hands its conversations over. It then refuses late
- * copies too. */
+/* Whether the provider that refused the message hands its conversations over to other providers.
+ * Such a provider also refuses late copies of the message. */
 static bool is_handed_over(const struct delivery* delivery) {
     return is_numbered(delivery) && (delivery->path->queue.flags & HANDS_OVER) != 0;
 }
@@ -328,7 +328,8 @@ static void refused(ph_core* core, struct delivery* delivery, ph_error code) {
         delivery_fail(core, delivery, code); /* addressed to this provider, so it cannot move */
     } else if (code == DRAINING && !is_for_any(delivery) && is_handed_over(delivery) && is_next &&
                delivery->retry.bounces == 0) {
-        /* An earlier turn named a capability and has moved. This one stays, in a new sequence. */
+        /* An earlier message of the conversation was for a capability and has moved. This message
+         * is for the provider itself, so it is sent there again, in a new sequence. */
         leave(core, delivery, code);
     } else if (chosen && is_direct(delivery) &&
                (code != OVERLOADED ? is_next
@@ -429,9 +430,10 @@ static void basic(ph_core* core, struct path* peer, const uint8_t* ack) {
     send_more(core, delivery, read16(ack + 18), &has);
 }
 
-/* Whether an ACK comes from a provider that the message has left. After a request was returned
- * twice, only the sequence id identifies the earlier provider. A receiver also acknowledges a turn
- * that it has skipped because the turn had left the sequence. */
+/* Whether an ACK comes from a provider that the message has moved away from. After a request was
+ * returned twice, only the sequence id identifies the earlier provider. A receiver also
+ * acknowledges a message that it has skipped because the sender had taken it out of the
+ * sequence. */
 static bool is_from_previous_provider(const struct delivery* delivery, const struct ack* r) {
     return delivery->returned_by == r->peer->incarnation ||
            (r->bytes == RUN_BYTES &&
@@ -465,7 +467,7 @@ static void extended(ph_core* core, struct path* peer, const uint8_t* ack) {
         outage_note_ack(core, delivery, peer);
     }
     if (delivery->route.need == PROBE_OPTIONAL) {
-        /* The probe's message must not wait for an old backoff. */
+        /* The message that waits for this probe must not be delayed by an old backoff. */
         end_absence(core, peer, NULL);
         peer->timeouts = 0;
         path_schedule(core, peer);

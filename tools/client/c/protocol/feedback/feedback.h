@@ -11,8 +11,9 @@ void batch_remove_rejected(ph_core* core,
                            struct delivery* batch,
                            const uint8_t* rejected,
                            size_t bytes);
-/* Resends a batch as individual messages, so that each gets its own verdict. For when an older
- * router calls the batch malformed, or an error does not say on which records a policy acts. */
+/* Resends a batch as individual messages, so that the router judges each one separately. Used when
+ * an older router calls the batch malformed, or an error does not say which records a policy
+ * affects. */
 void batch_send_singly(ph_core* core, struct delivery* batch, const struct frame* error);
 
 /* --- verdicts.c --- */

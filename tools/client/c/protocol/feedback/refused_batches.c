@@ -49,8 +49,8 @@ static enum fate fate_of(unsigned place, const uint8_t* rejected, size_t bytes) 
     return STAYS;
 }
 
-/* The batch keeps its sequence number, so the receiver accepts only one version of it. It loses its
- * filler, on which a policy may act as well. */
+/* The batch keeps its sequence number, so the receiver accepts only one version of it. Its padding
+ * record (see fill_batch()) is removed too, since a policy may act on that as well. */
 void batch_remove_rejected(ph_core* core,
                            struct delivery* batch,
                            const uint8_t* rejected,

@@ -10,12 +10,12 @@ static const uint64_t kGrace = 150 * MS;
 /* Replies are retried for longer, since a new process's request may outrun its registration. */
 static const uint64_t kReplyGrace = 1000 * MS;
 static const uint64_t kStale = 200 * MS; /* how long after its frame an error may still arrive */
-/* Silence after which a stopped provider that holds requests counts as gone. A live one would have
- * pinged by then. */
+/* A provider that holds requests, and that routers report as stopped, counts as gone after this
+ * much silence. A live provider would have pinged by then. */
 static const uint64_t kStopped = 800 * MS;
 
 /* How long an announced deregistration is believed: longer than a new router stays unsettled, and
- * shorter than the default lease of a successor. */
+ * shorter than the default lease of a new process with the same id. */
 static const uint64_t kClosed = 12000 * MS;
 
 /* How long to wait before asking an unsettled router about a missing provider. After a router
@@ -24,12 +24,12 @@ static const uint64_t kReturn = 1000 * MS;
 /* A frame that arrives this long after a deregistration is from a new process. */
 static const uint64_t kLastFrame = 250 * MS;
 
-/* After this many consecutive RTOs, an agent has gone silent. One that deregisters sends ACKs to
- * the end. */
+/* After this many consecutive RTOs, an agent counts as silent. An agent that shuts down cleanly
+ * keeps sending ACKs until it has deregistered. */
 enum { SILENT_TIMEOUTS = 2 };
 
-/* Whether the provider may have a turn that must precede the others at the next provider. A turn
- * that is retried after silence goes ahead by itself. */
+/* Whether the provider may hold a message that must reach the next provider before the rest of its
+ * sequence. Requests that are retried after silence do not count: they move ahead by themselves. */
 static bool may_hold_ordered(const struct path* provider, const struct sequence* sequence) {
     for (const struct link* at = sequence->open.next; at != &sequence->open; at = at->next) {
         if (may_have_arrived(CONTAINER_OF(at, struct delivery, place.link))) {
@@ -52,7 +52,8 @@ static void fail_waiting(ph_core* core, struct sequence* sequence, ph_error code
     for (struct link* at = sequence->waiting.next; at != &sequence->waiting; at = at->next) {
         struct delivery* const delivery = CONTAINER_OF(at, struct delivery, place.link);
         if (delivery->route.absence == FAIL_IF_ABSENT) {
-            list_prepend(&failed, &delivery->picked); /* newest first, so that none is sent */
+            /* Newest first, so that failing a message does not send its successor. */
+            list_prepend(&failed, &delivery->picked);
         }
     }
     for (struct delivery* delivery; (delivery = take_picked(&failed)) != NULL;) {
@@ -112,8 +113,9 @@ static void destination_missing(ph_core* core, struct path* path, ph_error code,
     }
 }
 
-/* Whether the agent went silent before routers lost it, which suggests lease expiry. A sender that
- * has stalled cannot tell, and assumes so if a second provider could otherwise get a message. */
+/* Whether the agent went silent before routers lost it, which suggests lease expiry. If this
+ * process has stalled, it cannot tell. It then assumes silence if a message could otherwise reach a
+ * second provider. */
 static bool was_silent(const ph_core* core, const struct path* path) {
     bool silent = path->timeouts >= SILENT_TIMEOUTS;
     for (const struct link* at = path->deliveries.next;
@@ -167,8 +169,9 @@ static bool has_deregistered(const ph_core* core, const struct path* path) {
     return verdict == PEER_UNEXPLAINED ? !path->lapsed : verdict == PEER_GONE;
 }
 
-/* Moves messages to capabilities away from an agent that is gone, while errors say "unreachable" or
- * "unsettled". Messages to its id keep waiting, since the router may not know of a new process. */
+/* Moves capability-addressed messages away from an agent that is gone, although errors still say
+ * "unreachable" or "unsettled". Messages addressed to the agent's id keep waiting, since the router
+ * may not know of a new process yet. */
 static void leave_if_gone(ph_core* core, struct path* peer) {
     if (departure_of(core, peer) != PEER_GONE ||
         peer->sender.frame_at > peer->departure.gone_at + kLastFrame) {
@@ -286,7 +289,8 @@ static void too_large(ph_core* core, struct delivery* delivery, unsigned limit) 
     }
 }
 
-/* Whether the error refuses the only copy of a request that this caller has sent to a free slot. */
+/* Whether the error refuses the only outstanding copy of a request that this caller has sent
+ * straight to a provider with an idle handler. */
 static bool refuses_chosen_slot(const struct delivery* delivery, const struct frame* error) {
     return delivery->role == ROLE_REQUEST && delivery->route.has_slot_mark &&
            !is_redirected(delivery) && attempt_of(error) != 0 &&
@@ -322,7 +326,8 @@ void errors_frame(ph_core* core, const struct frame* frame) {
         return;
     }
     if (delivery->batching.state != UNBATCHED && code == MALFORMED) {
-        /* For a single message, the error refers to the batch that it came from. */
+        /* If the delivery is now a single message, the error was for its former batch: ignore
+         * it. */
         if (is_capability_batch(delivery)) {
             close_attempt(delivery, attempt);
             batch_send_singly(core, delivery, frame);

@@ -23,8 +23,8 @@ static bool close_copy(struct delivery* delivery, const struct frame* error) {
            (delivery->path->basic && (delivery->flags & PACKED) == 0 && close_attempt(delivery, 0));
 }
 
-/* Applies a verdict to the message's other copies: all later ones, and earlier ones that were sent
- * while the router's current policies were in force. */
+/* Marks the message's other copies as refused by the same policy: all later copies, and earlier
+ * copies that were sent while the router's current policies were in force. */
 static void close_other_copies(const ph_core* core,
                                struct delivery* delivery,
                                const struct frame* error) {
@@ -133,14 +133,16 @@ static void obey_policy(ph_core* core, struct delivery* delivery, const struct f
     delivery_fail(core, delivery, code);
 }
 
-/* Refragments a message whose beginning the router lacks. Only the first fragment is sent until an
- * ACK arrives; meanwhile, errors for other fragments refer to the previous fragmentation. */
+/* Refragments a message whose first fragment the router lacks. Only the first fragment is sent
+ * until an ACK arrives; meanwhile, errors for other fragments refer to the previous
+ * fragmentation. */
 static void begin_again(ph_core* core, struct delivery* delivery, const struct frame* error) {
     if (delivery->fragments.mode == SEND_FIRST_ONLY && attempt_of(error) == 0) {
         return;
     }
-    const unsigned each = (unsigned)((delivery->fragments.payload_bytes - 1) /
-                                     delivery->fragments.count); /* gives a higher count */
+    /* A fragment size that gives a higher fragment count than before. */
+    const unsigned each =
+        (unsigned)((delivery->fragments.payload_bytes - 1) / delivery->fragments.count);
     if (each < FRAGMENT_BYTES_MIN) {
         delivery_back_off(core, delivery, BACKING_OFF);
         return;

@@ -187,8 +187,8 @@ enum timeout_cause request_progress(const ph_core* core, const struct delivery* 
     if (queue->state == QUEUE_UNKNOWN || !is_responsive(core, request->path)) {
         return PROVIDER_HAS_IT;
     }
-    /* The queue status names a request to the agent's id only if no older request for a capability
-     * is queued. */
+    /* The provider's queue status reports a request addressed to its id only if no older request
+     * for a capability is queued. */
     const bool is_for_id = request->to.capability[0] == 0;
     if (queue->state == QUEUE_OCCUPIED && is_for_id != queue->head_is_for_id &&
         (is_for_id || is_behind_head(request))) {

@@ -5,8 +5,8 @@
 #include "protocol/common/common.h"
 #include "protocol/transport/transport.h"
 
-/* Whether the fragments carry TLV_PART, which names this incarnation. A final reply needs it too,
- * since the next incarnation may reply to the same request. */
+/* Whether the fragments carry TLV_PART, which states this agent's incarnation. A final reply needs
+ * that TLV too, since the next incarnation may reply to the same request. */
 static bool has_origin(const struct delivery* delivery) {
     return delivery->job != NULL && delivery->job->extended;
 }

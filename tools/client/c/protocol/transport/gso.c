@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "protocol/transport/gso.h"
 
-/* Datagrams that could have used GSO, until an early heartbeat tests the path. */
+/* Once this many datagrams could have used GSO, a heartbeat is sent early to probe the path. */
 enum { WORTH_A_PROBE = 8 };
 
 _Static_assert((int)GSO_BATCH_BYTES == (int)OUTPUT_SLICE, "a slice of output fills one GSO batch");
@@ -62,7 +62,8 @@ bool gso_take_heartbeat(struct gso_state* gso, const ph_core* core) {
         return false;
     }
     if (gso->probing) {
-        return true; /* the heartbeat is still unsent; a single copy would fake a success */
+        /* The probe heartbeat is still unsent. A single copy would pass without testing GSO. */
+        return true;
     }
     gso->pass &= gso->used; /* while GSO is unused, the router may be replaced unnoticed */
     gso->probing = gso->used;

@@ -12,8 +12,8 @@ enum {
     JUMBO_PADDING_MAX = 4096, /* bytes that one frame may add to a GSO batch of jumbo datagrams */
 };
 
-/* A path may silently stop passing jumbo datagrams. Frames that nobody retransmits must then not be
- * lost with them, so no GSO batch has both kinds. */
+/* A path may silently stop passing jumbo datagrams. Standard frames that are never retransmitted
+ * must not be lost with them, so no GSO batch has frames of both these kinds. */
 enum { RELIABLE_JUMBO = 1, UNRELIABLE_STANDARD = 2 };
 
 static unsigned size_kind_of(const uint8_t* frame, size_t bytes) {

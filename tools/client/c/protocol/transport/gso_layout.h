@@ -19,7 +19,9 @@ struct gso_batch {
     size_t bytes; /* total length of the frames, without padding */
     size_t each;  /* length of the longest datagram; all but the last are padded to it */
     size_t last;
-    size_t room; /* datagram limit: the longest frame or DATAGRAM_MIN, so sharing needs no MTU */
+    /* Length limit of a shared datagram: the longest frame, or DATAGRAM_MIN if that is more.
+     * Sharing thus needs no knowledge of the path MTU. */
+    size_t room;
     unsigned frames, datagrams;
     unsigned size_kinds; /* bitwise OR of size_kind_of() for all frames */
 };

@@ -5,9 +5,10 @@
 #include "protocol/transport/transport.h"
 
 enum {
-    FRAGMENTS_PER_PROBE = 64, /* less traffic would not repay a probe */
-    BUFFER_FRAMES_MIN = 64,   /* standard frames that the socket buffer must hold */
-    /* The copy of a message's first frame that disables jumbo datagrams. */
+    /* Fragments to send before a jumbo probe; less traffic would not repay the probe. */
+    FRAGMENTS_PER_PROBE = 64,
+    BUFFER_FRAMES_MIN = 64, /* standard frames that the socket buffer must hold */
+    /* Jumbo datagrams are disabled when a message's first frame is sent this many times. */
     FALLBACK_ATTEMPT = 3,
     /* Each step quadruples the wait between probes, from 1 s up to 17 minutes. */
     BACKOFF_STEPS = 5,
@@ -16,7 +17,8 @@ enum {
 /* A path with a higher minimum RTT gets no jumbo probe: a long frame may block a slow link. */
 static const double kRttMax = 4 * MS;
 static const uint64_t kFirstBackoff = 1000 * MS;
-static const uint64_t kStable = 60000 * MS; /* use for this long resets the backoff */
+/* Using jumbo datagrams for this long resets the probe backoff. */
+static const uint64_t kStable = 60000 * MS;
 
 /* The largest datagram that may be tried for this message, in bytes; 0: only the standard size. */
 static unsigned limit_of(const ph_core* core, const struct delivery* delivery) {
@@ -101,8 +103,8 @@ void jumbo_fall_back(ph_core* core, const struct delivery* delivery) {
     disable(core, delivery->origin);
 }
 
-/* Falls back without another jumbo probe, which would prove nothing: the probe may reach another
- * provider than the message, and no policy redirects it. */
+/* Falls back to the standard size without another jumbo probe. A probe would prove nothing: it may
+ * reach a different provider than the message does, and policies do not redirect probes. */
 void jumbo_retransmitted(ph_core* core, struct delivery* delivery, size_t size) {
     unsigned unacked = 0;
     for (unsigned open = delivery->copies.open; open != 0; open &= open - 1) {

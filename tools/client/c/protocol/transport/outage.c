@@ -61,9 +61,9 @@ void outage_note_loss(const ph_core* core, struct delivery* delivery) {
     }
 }
 
-/* The probe of a named conversation waits for a silent provider, which a PH_IF_SILENT request must
- * not do. A rate-limited agent probes only while a message is overdue: a probe counts towards the
- * limit, but the search for a lost message costs far more. */
+/* In a named conversation, a probe would wait for a silent provider, which a PH_IF_SILENT request
+ * must not do. A rate-limited agent probes only while a message is overdue: a probe counts towards
+ * the limit, but the search for a lost message costs far more. */
 bool outage_allows_probe(const ph_core* core, const struct delivery* delivery) {
     const struct outage* const outage = &delivery->path->outage;
     const struct sequence* const sequence = delivery->sequence;

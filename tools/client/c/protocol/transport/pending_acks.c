@@ -9,7 +9,8 @@
 enum {
     ACK_ROOM = DATAGRAM_SMALL - HEADER - TAG_ROOM,
     ACKS_MAX = ACK_ROOM / ACK_ENTRY_BYTES,
-    ACKS_URGENT = 16, /* this many are sent at once, unless the newest may wait for ACK_LATE */
+    /* This many pending ACKs are sent without delay, unless the newest may wait for ACK_LATE. */
+    ACKS_URGENT = 16,
 };
 
 /* ACKs that are due within this time are sent with those that are due now. */

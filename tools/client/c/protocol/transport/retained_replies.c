@@ -9,7 +9,8 @@
  * such frame can acknowledge. */
 enum { LONG_RETAINED_MAX = 64 };
 
-/* After this time, a retained reply is retransmitted unasked. */
+/* After this time without an ACK, a retained reply is retransmitted even if its caller has not
+ * asked for it. */
 static const uint64_t kKeep = ACK_LATE + 500 * MS;
 /* For this long after a sign of loss, a re-registration or a flush, no reply is retained. */
 static const uint64_t kAfterLoss = 1000 * MS;

@@ -14,7 +14,8 @@ enum {
     ROUNDS_LOST = 4,              /* consecutive failed rounds that lower the size */
 };
 
-/* Outstanding data that is cheap to send again after a mistaken decrease of the size. */
+/* Up to this many outstanding bytes are cheap to resend if the datagram size is lowered by
+ * mistake. */
 enum { REFRAGMENT_BYTES = 256 * 1024 };
 
 /* The datagram sizes to probe, in bytes. */
@@ -23,7 +24,7 @@ static const unsigned kSteps[] = {
 static const uint64_t kCheck = 1000 * MS;  /* how long a confirmed size needs no new round */
 static const uint64_t kRaise = 10000 * MS; /* interval between attempts at larger sizes */
 
-/* From this RTO on, discovery spends more probes to save round trips. */
+/* On a path with at least this RTO, path MTU discovery sends more probes to save round trips. */
 static const uint64_t kDistantRto = 200 * MS;
 
 static bool is_extended(const struct path* path) {
@@ -101,8 +102,8 @@ static void send_steps(ph_core* core, const struct path* path, unsigned below, u
     }
 }
 
-/* Whether the second round replaces all remaining ones, to save time on a slow path. A full queue
- * may drop all long probes of a round together, so a large transfer waits for separate rounds. */
+/* Whether the second round of probes is the last, to save time on a slow path. A full queue may
+ * drop all long probes of a round together, so a large transfer still uses all rounds. */
 static bool merges_rounds(const ph_core* core, const struct path* path) {
     if (path->sizing.rounds_lost == 0 || path_timeout(core, path) < kDistantRto) {
         return false;
@@ -116,8 +117,8 @@ static bool merges_rounds(const ph_core* core, const struct path* path) {
     return bytes <= REFRAGMENT_BYTES;
 }
 
-/* `about`: a message whose conversation id leads probes to its provider, or NULL. False: the path
- * cannot be probed. */
+/* `about`: a message whose conversation id the probes use, so that they reach the same provider; or
+ * NULL. False: the path cannot be probed. */
 static bool prepare_probes(ph_core* core, struct path* path, const struct delivery* about) {
     struct sizing* const sizing = &path->sizing;
     if (path->basic && !path->reads_batches) {

@@ -4,7 +4,8 @@
 #include "protocol/transport/transport.h"
 
 static const uint64_t kThrottlePause = 50 * MS; /* if the error names no time */
-/* Caps the router's retry time, since a configuration reload may lift the limit. */
+/* Caps the retry delay that the router's error states, since a configuration reload may lift the
+ * rate limit. */
 static const uint64_t kThrottlePauseMax = 1000 * MS;
 /* A path whose frame was refused resumes this much later than paths that have only waited. */
 static const uint64_t kThrottleYield = 1 * MS;
@@ -28,8 +29,8 @@ void throttle_retry(ph_core* core, struct delivery* delivery) {
         delivery_resend(core, delivery, false);
         return;
     }
-    /* Retransmit the unacknowledged fragments instead of the first frame, whose copy could use up
-     * all that a low limit allows. */
+    /* Retransmit the unacknowledged fragments instead of the first frame. A copy of the first frame
+     * could use up the whole allowance of a low rate limit. */
     for (unsigned i = 0; delivery->fragments.in_flight != 0; ++i) {
         if (delivery->fragments.each[i].path != NULL) {
             fragment_lost(core, &delivery->fragments.each[i]);

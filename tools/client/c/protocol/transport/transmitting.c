@@ -11,8 +11,8 @@ enum {
         1000, /* per capability; waits grow beyond kTimeoutMax to stay below this rate */
     REORDERING_MAX = 1024,
     FEW_FRAMES = 4,
-    /* Requests in flight on a path with an RTT below kNear. More would only wait in socket buffers
-     * and enlarge the tables. */
+    /* Limit on requests in flight on a path with an RTT below kNear. More would only wait in socket
+     * buffers and enlarge the lookup tables. */
     NEAR_REQUESTS = 1024,
     /* The lowest burst limit after an overflow, in frames: two GSO batches, which any socket
      * holds. */
@@ -59,8 +59,9 @@ static bool waits_for_pacer(ph_core* core, const struct delivery* delivery, stru
     return is_bulk(delivery) && !pacer_allows(core, &path->paced);
 }
 
-/* A lost fragment may wait long for the pacer. Its ACK can then only be for the retransmission, so
- * it gives an RTT sample, which a path that sends only retransmissions would otherwise lack. */
+/* Whether a lost fragment has waited so long for the pacer that its earlier copy cannot still be in
+ * flight. Its ACK can then only be for the retransmission, and gives an RTT sample, which a path
+ * that sends only retransmissions would otherwise lack. */
 static bool is_earlier_copy_gone(const ph_core* core,
                                  const struct delivery* delivery,
                                  unsigned index) {
@@ -104,9 +105,9 @@ static bool may_retransmit(const struct delivery* delivery) {
 
 /* --- the window --- */
 
-/* Whether overdue messages keep their place in the window. Each lost message to a capability costs
- * a search, which may ask every provider. On a saturated uplink that causes further losses, unless
- * new messages make room. */
+/* Whether overdue messages still count against the congestion window. Each lost message to a
+ * capability costs a search, which may probe every provider. On a saturated uplink, those probes
+ * cause further losses unless fewer new messages are sent. */
 static bool is_recovering(const ph_core* core, const struct path* path) {
     return core->now < path->outage.suspected_until && uplink_is_saturated(core);
 }
@@ -119,8 +120,8 @@ static bool holds_window(const ph_core* core, const struct path* path) {
            path->trip.latest > path->trip.least + QUEUE_DELAY_MS * MS;
 }
 
-/* With nothing in flight, one frame may always leave, so a dead provider does not block the
- * others. */
+/* With nothing in flight, one frame may always be sent, so that overdue messages at a dead provider
+ * do not block messages to other providers. */
 static bool is_window_full(const ph_core* core, const struct path* path) {
     const bool counts_lost = path->in_flight != 0 && is_recovering(core, path);
     return path->in_flight + (counts_lost ? path->outage.overdue : 0) >= path->window.size;
@@ -128,17 +129,18 @@ static bool is_window_full(const ph_core* core, const struct path* path) {
 
 static uint64_t backed_off(const ph_core* core, const struct path* path) {
     const uint64_t first = path_timeout(core, path);
-    /* A busy host lengthens the RTO only for a few frames; many may really have overflowed a
-     * buffer. */
+    /* The longer RTO for a busy host applies only while few frames are in flight. Many frames may
+     * really have overflowed a buffer. */
     if (path->timeouts == 0 && path->in_flight <= FEW_FRAMES) {
         return max_u64(first, core->deliveries.busy_timeout);
     }
     return min_u64(first << min_u64(path->timeouts, 8), max_u64(kTimeoutMax, 2 * first));
 }
 
-/* The limit on long frames in flight on a short path; 0: unknown. There, they sit in the socket
- * buffer of the router or the receiver. A burst that overflows it loses its tail, which only an RTO
- * reveals. This host's buffer size serves as the estimate of theirs. */
+/* The limit on long frames in flight on a low-RTT path; 0: unknown. On such a path, frames sit in
+ * the socket buffer of the router or the receiver. A burst that overflows that buffer loses its
+ * tail, which only an RTO reveals. This host's buffer size serves as an estimate of the remote
+ * one. */
 static unsigned burst_of(const ph_core* core, const struct path* path) {
     const unsigned own = core->deliveries.burst_frames;
     return core->now < path->overflow.until ? (unsigned)min_u64(own, path->overflow.frames) : own;
@@ -185,8 +187,8 @@ void transmit_first(ph_core* core, struct delivery* delivery) {
         delivery_back_off(core, delivery, BACKING_OFF);
         return;
     }
-    /* A message that waits for its destination is retransmitted too seldom to test the path for one
-     * that must fail fast, so the new message takes over. */
+    /* `path->retried` tests whether a missing destination is back. A WAIT_IF_ABSENT message does
+     * that too seldom for a message that must fail fast, so the new message takes over. */
     if (path->retried != NULL && path->retried->route.absence == WAIT_IF_ABSENT &&
         delivery->route.absence == FAIL_IF_ABSENT) {
         delivery_resend(core, path->retried, true);
@@ -400,7 +402,9 @@ static void take_sample(ph_core* core, const struct news* news, bool is_reply) {
     const uint64_t time = news->now - news->at, timeout = path_timeout(core, news->path);
     const uint64_t delay = news->delay != NEVER ? news->delay : 0;
     if (is_reply && time > max_u64(trip->smoothed > 0 ? 0 : kTimeoutMax, timeout)) {
-        return; /* if the ACK was lost, this time includes the handler or retransmissions */
+        /* If the request's ACK was lost, `time` includes the handler's run time or
+         * retransmissions. */
+        return;
     }
     if (trip->smoothed > 0 && time > delay + timeout + kHeld) {
         trip_sample_late(trip, (double)(time - delay), news->now);
@@ -548,7 +552,8 @@ bool path_prepare(ph_core* core, struct path* path) {
         return false;
     }
     if (path->retried != NULL && path->retried->state == SENDING) {
-        /* As `retried`, the delivery would block its own sending. */
+        /* While a delivery is `path->retried`, the path's queue waits, so retransmit on a timer
+         * instead. */
         delivery_back_off(core, path->retried, RETRANSMITTING);
     }
     if (path->sizing.has_oversized) {
@@ -561,7 +566,8 @@ bool path_prepare(ph_core* core, struct path* path) {
 void path_check_timeout(ph_core* core, struct path* path) {
     if (path->in_flight != 0) {
         const uint64_t at = path->sent_at + backed_off(core, path);
-        /* New messages postpone the timeout, even if none is acknowledged. */
+        /* Check for an outage separately, since new messages postpone the RTO even if none is
+         * acknowledged. */
         const uint64_t check_at = outage_check(core, oldest(path)->delivery);
         if (at <= core->now) {
             if (is_bulk(oldest(path)->delivery)) {

@@ -17,8 +17,8 @@ void path_refit(ph_core* core, struct path* path);
 /* The path's RTO, without backoff. */
 uint64_t path_timeout(const ph_core* core, const struct path* path);
 
-/* When a provider stops counting as responsive. One that holds requests is pinged twice in the 1.1
- * s after its last ACK. */
+/* The time at which a provider stops counting as responsive. A provider that holds requests is
+ * pinged twice within 1100 ms of its last ACK. */
 static inline uint64_t responsive_until(const ph_core* core, const struct path* peer) {
     return peer->heard_at + 1100 * MS + path_timeout(core, peer);
 }
@@ -65,8 +65,8 @@ void ack_enqueue_basic(ph_core* core,
 void ack_defer(ph_core* core, struct job* job);
 /* Drops the pending ACK of a request, because its reply has been sent. */
 void ack_withdraw(ph_core* core, const struct delivery* reply);
-/* Returns an extended ACK frame without entries. The frame must then be sent, because its queue
- * status is recorded as told. */
+/* Returns an extended ACK frame without entries. The caller must send the frame, because the queue
+ * status in it is recorded as sent to `peer`. */
 struct frame ack_frame_for(ph_core* core, struct path* peer, uint8_t priority);
 void acks_send_to(ph_core* core, struct path* peer);
 /* Sends the ACKs that are due, and returns when to call it next. Call it after reading all pending
@@ -100,7 +100,7 @@ struct delivery* delivery_find(ph_core* core,
  * that a backlog does not make the tables outgrow the CPU cache. */
 void delivery_index(ph_core* core, struct delivery* delivery);
 void delivery_unindex(ph_core* core, struct delivery* delivery);
-/* NULL: the request has ended. */
+/* Returns the request with this ticket; NULL: it has ended. */
 struct delivery* request_find(ph_core* core, uint64_t ticket);
 /* Returns the request with this ticket if `peer` has accepted it, or else NULL. */
 struct delivery* accepted_request(const ph_core* core, uint64_t ticket, const struct path* peer);
@@ -122,15 +122,16 @@ void count_unacked(ph_core* core, const struct delivery* delivery, bool unacked)
 void deliveries_lost(ph_core* core, size_t messages, ph_error error);
 /* Counts acknowledged messages as lost for lack of memory, and fails their receipts. */
 void records_lost(ph_core* core, struct records records);
-/* Marks a copy of the first frame as refused; `attempt` 0: the oldest open one. False: that copy
- * was not open. */
+/* Marks copy number `attempt` of the first frame as refused; 0: the oldest copy that is not yet
+ * refused. False: there is no such copy, or it was already marked. */
 bool close_attempt(struct delivery* delivery, unsigned attempt);
 /* Tells the path's congestion window that the delivery's first copy was lost. */
 void count_loss(const struct delivery* delivery);
 bool has_acked_fragments(const struct delivery* delivery);
 
 /* --- outage.c --- */
-enum { OUTAGE_MS = 5000 }; /* routers stop selecting a silent provider sooner */
+/* How long an outage is assumed to last. Routers stop selecting a silent provider sooner. */
+enum { OUTAGE_MS = 5000 };
 
 /* Suspects an outage if the ACK of a message to a capability is overdue. Returns when to check
  * again, or NEVER. */
@@ -238,7 +239,8 @@ void delivery_retransmit(ph_core* core,
                          struct delivery* delivery,
                          enum delivery_state state,
                          bool at_once);
-/* Brings the next such retransmission forward to `wait` from now, but no sooner than one RTO. */
+/* Brings the next retransmission of delivery_retransmit() forward to `wait` from now, but no sooner
+ * than one RTO. */
 void delivery_retransmit_within(ph_core* core, struct delivery* delivery, uint64_t wait);
 /* Queues the first frame again, within the window; with `first`, at the front of the queue. */
 void delivery_resend(ph_core* core, struct delivery* delivery, bool first);
@@ -259,8 +261,8 @@ void paths_shorten_backoff(ph_core* core);
 bool reply_send_and_keep(ph_core* core, struct delivery* reply);
 /* Retransmits the retained reply when a copy of its request, or a probe for it, arrives. */
 void reply_asked_again(ph_core* core, const struct frame* request);
-/* Retransmits all retained replies to one caller. A caller acknowledges those that it has before it
- * pings, so a ping shows that the rest are lost. */
+/* Retransmits all retained replies to one caller. Before it pings, a caller acknowledges the
+ * replies that it has received, so a ping shows that the rest are lost. */
 void retained_replies_retransmit(ph_core* core, struct path* caller);
 /* Retransmits all retained replies, so that their callers acknowledge them promptly. For when the
  * application waits for those ACKs, or the agent has changed routers. */
@@ -275,7 +277,8 @@ bool throttle_explains(const ph_core* core,
                        const struct delivery* delivery,
                        const struct path* path);
 
-/* Whether a rate-limit pause lasts or ended within 1 s, and so may explain a loss or a timeout. */
+/* Whether a rate-limit pause is in progress or has ended within the last second, and so may explain
+ * a loss or a timeout. */
 static inline bool throttle_is_recent(const ph_core* core, uint64_t now) {
     const uint64_t until = core->deliveries.paused_until;
     return until != 0 && now < until + 1000 * MS;
