@@ -18,8 +18,10 @@ enum {
     DATAGRAM_MIN = 548,    /* fits any IPv4 network */
     MTU_MIN = 1280,
     MTU_MAX = 9216,
-    FIRST_FRAGMENTS = 32,   /* fragments that may be sent before the first ACK */
-    FRAGMENTS_AHEAD = 8000, /* limit beyond the first missing fragment; their bitmap fits an ACK */
+    FIRST_FRAGMENTS = 32, /* fragments that may be sent before the first ACK */
+    /* How far a sender may go beyond the first missing fragment. A bitmap of that many fits an
+     * ACK. */
+    FRAGMENTS_AHEAD = 8000,
     HEADERS_MAX = 16384,
 };
 
@@ -36,8 +38,8 @@ enum { WAITS = 0x40 }; /* addressing bit that ph_wait_for() sets; never on the w
 /* The addressing bits that ph_with_priority() sets; never on the wire. */
 enum { PRIORITY_SHIFT = 2, PRIORITY_BITS = 3 << PRIORITY_SHIFT };
 
-/* TO_PROVIDER is the addressing of a batch for a capability. TLV_LEAD marks the lead message of its
- * batch group. */
+/* TO_PROVIDER is the addressing of a batch for a capability. TLV_LEAD marks the lead message, which
+ * selects the provider for the batches that follow it. */
 enum { TO_PROVIDER = 0x80, TLV_LEAD = 60 };
 
 enum { WANT_ERROR = 1, TRACE = 2, FRAGMENT = 16, PACKED = 32, ACKNOWLEDGE = 64, REPORT = 128 };
@@ -54,9 +56,11 @@ enum { ACCEPTS_TRACED_BATCHES = 16384 }; /* a flag of an ACK frame */
 enum {
     FOLLOWS = 1,           /* the frame follows a policy's redirect */
     RESPONDS_TO_OFFER = 2, /* in an `ack` frame: the router understands these bits */
-    FREE_SLOT = 2,  /* reply: the provider has a free slot; request: the caller expects one */
-    SHARED = 4,     /* the frame begins a shared datagram */
-    ASKS_AGAIN = 8, /* request: the caller retransmits it if the reply is lost; reply: retained */
+    FREE_SLOT = 2, /* reply: the provider has a free slot; request: the caller expects one */
+    SHARED = 4,    /* the frame begins a shared datagram */
+    /* In a request: the caller retransmits the request if the reply is lost. In a reply: the
+     * provider retains the reply for that case. */
+    ASKS_AGAIN = 8,
 };
 
 /* Flags of a router's errors and query replies. */
@@ -80,15 +84,15 @@ static inline ph_error error_from_wire(uint8_t code) {
 /* The state of a message in an ACK entry; see "End-to-end ACKs" in routing/agent-protocol.md. */
 enum { TAKEN = 1, HELD, PARTIAL, REFUSED, NOT_SEEN, READY, RETURNED };
 
-/* Queue status: an ACK frame's message id is one of these, or the id of the oldest queued request
- * of the agent that the ACK goes to. */
+/* The message id field of an ACK frame reports the provider's queue. It holds one of these values,
+ * or the id of the oldest request that is queued there for the ACK's recipient. */
 enum { QUEUE_NOT_TOLD, NONE_QUEUED };
 
 enum { IS_DRAINING = 512, HANDS_OVER = 4096 }; /* flags of an ACK frame */
 
 enum { ACK_ENTRY_BYTES = 22, RUN_BYTES = 8, DELAY_UNIT = 10 /* microseconds */ };
 
-/* A probe with a payload of PROBE_BYTES has ASK or CANCEL, followed by a message id. */
+/* A probe's payload of PROBE_BYTES consists of the byte ASK or CANCEL and a message id. */
 enum { ASK = 1, CANCEL, PROBE_BYTES = 9 };
 
 enum { CLOSING_PING = 1 }; /* the conversation id of a closing ping; other pings have 0 */
@@ -214,8 +218,8 @@ ph_id router_id(void);
 bool frame_read(struct frame* frame, const uint8_t* datagram, size_t bytes);
 /* Finds a TLV; returns its value, or NULL. */
 const uint8_t* tlv_find(const uint8_t* tlvs, size_t bytes, uint8_t type, size_t* length);
-/* The value of a TLV in the header or in the payload. NULL: it is missing, or has another length.
- */
+/* The value of a TLV in the header or in the payload. Returns NULL if the TLV is missing, or if its
+ * length is not `length`. */
 const uint8_t* header_tlv(const struct frame* frame, uint8_t type, size_t length);
 const uint8_t* payload_tlv(const struct frame* frame, uint8_t type, size_t length);
 /* Whether the payload has a TLV of this type, with any length. */

@@ -43,7 +43,7 @@ static inline unsigned count_records(const struct frame* frame) {
 /* Stores the next record in `record`. Returns false if there are no more. */
 static inline bool next_record(struct records* records, struct record* record) {
     if (records->count == 0) {
-        return false; /* a filler may follow */
+        return false; /* padding may follow the last record */
     }
     --records->count;
     *record = records->next;

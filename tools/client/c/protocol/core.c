@@ -187,7 +187,7 @@ bool ph_core_input(ph_core* core, const void* datagram, size_t bytes, uint64_t n
 
 static void take_message(ph_core* core, const struct frame* frame, uint64_t came_at) {
     if (frame->addressing == TO_AGENT && !same_id(&frame->to, &core->id)) {
-        return; /* for an agent that had this address and port, and is still registered */
+        return; /* meant for an earlier user of this address and port that is still registered */
     }
     core->registration.schedule.had_work = true;
     core->registration.slow_link.message_at = came_at;
@@ -230,7 +230,7 @@ static bool take_from_router(ph_core* core, const struct frame* frame) {
         return true;
     }
     if (frame->type != TYPE_ACK && frame->type != TYPE_ERROR && frame->type != TYPE_COOKIE) {
-        return frame->type == TYPE_QUERY_REPLY; /* its query has ended */
+        return frame->type == TYPE_QUERY_REPLY; /* a late reply to a query that has ended */
     }
     if (stats_take_response(core, frame)) {
         return true;
@@ -274,8 +274,8 @@ bool ph_core_input_late(
         take_message(core, &frame, came_at);
         return true;
     }
-    /* An application that plays the router itself may turn a request into its response, so the
-     * agent's own id is accepted as the source. */
+    /* An application that simulates the router may build a response by modifying the request, so
+     * the agent's own id is also accepted as the source. */
     const ph_id router = router_id();
     if (!same_id(&frame.from, &router) && !same_id(&frame.from, &core->id)) {
         return false;

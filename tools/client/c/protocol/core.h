@@ -14,5 +14,6 @@
 
 /* Ends the agent at once. Sends one deregister, and awaits no response. */
 void core_abort(ph_core* core, uint64_t now);
-/* The host could not connect to this router's gate. A refusal counts like one by the router. */
+/* Call this when the host could not connect to this router's gate. With `is_refusal`, the failure
+ * is handled like a refusal by the router. */
 void core_no_connection(ph_core* core, unsigned router, bool is_refusal);

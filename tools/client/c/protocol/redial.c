@@ -6,16 +6,16 @@ static const uint64_t kOpening = 10000 * MS;
 static const uint64_t kPauseFirst = 25 * MS, kPauseMax = 500 * MS, kAfterRefusal = 1500 * MS;
 /* A silent router is no reason to reconnect, but a gate that does not respond to a ping is. */
 static const uint64_t kPingAfter = 1000 * MS, kSilentAfter = 5000 * MS;
-/* An unused connection stays open for the default lease. A router that has missed a move would take
- * the close for the agent's end. */
+/* An unused connection stays open for the length of the default lease. If the agent has moved and
+ * its old router does not know that, the router would interpret the close as the agent's exit. */
 static const uint64_t kKeepUnused = 30000 * MS;
 /* Backoff starts after attempts have failed for kBackoffAfter. Without it, a refused client would
  * reconnect twice per second for ever. */
 static const uint64_t kBackoffAfter = 5000 * MS, kBackoffMax = 11000 * MS;
 static const uint64_t kRestartMax = 30000 * MS;
 
-/* The least pause after a failure. It grows with the time for which attempts have failed. While the
- * lease lasts, streams can still resume, so no pause outlasts it. */
+/* The minimum pause after a failure. It grows with the time for which attempts have failed. Streams
+ * can still resume until the lease expires, so a pause never extends beyond that expiry. */
 static uint64_t backoff(const struct redial* redial,
                         const ph_core* core,
                         enum redial_failure failure) {
@@ -30,8 +30,8 @@ static uint64_t backoff(const struct redial* redial,
     return may_restart ? 0 : min_u64(pause, (expires_at - core->now) / 2);
 }
 
-/* Ends the backoff if the lease was renewed since the failures began, perhaps elsewhere, and the
- * agent now needs this gate. */
+/* Ends the backoff if the agent now needs this gate, and its lease was renewed (perhaps at another
+ * router) since the failures began. */
 static void reset_backoff(struct redial* redial, const ph_core* core, unsigned router) {
     const struct registration* const r = &core->registration;
     if (redial->failing_since != 0 && r->schedule.renewed_at > redial->failing_since &&

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Decides when a host connects to a gate, pings it, and gives the connection up. The host owns the
- * connection, and passes its events to these functions. A connection outlasts the core's attempts
- * at its router, since opening it may take longer. */
+ * connection, and passes its events to these functions. A connection is kept when the core moves on
+ * to another router, because opening it may take longer than the core waits for one router. */
 #pragma once
 
 #include "protocol/core.h"
@@ -16,10 +16,12 @@ enum redial_failure {
     GATE_ABSENT,  /* no TCP connection, so the attempt has cost the server nothing */
 };
 
-/* All zero: the gate was never wanted. */
+/* The connection state for one gate. All zero means that the gate has not been needed yet. */
 struct redial {
     enum redial_state state;
-    uint64_t at; /* time of the next attempt, timeout of the current one, or time of connecting */
+    /* NOT_CONNECTED: when the next attempt starts. CONNECTING: when the attempt times out.
+     * CONNECTED: when the connection opened. */
+    uint64_t at;
     uint64_t pause;    /* pause after the last failure */
     uint64_t used_at;  /* when the core last used the gate; 0: never */
     uint64_t asked_at; /* time of the first request to the router since bytes arrived; 0 if none */
@@ -39,7 +41,8 @@ enum redial_step {
 /* Returns what to do now for the gate with index `router`, which is UINT_MAX if the core no longer
  * knows the gate. Lowers `*due` to the time of the next call. */
 enum redial_step redial_next(struct redial* redial, ph_core* core, unsigned router, uint64_t* due);
-/* The core has a frame for the gate. Without a connection, the host drops it. */
+/* Call this for each frame that the core sends to the gate, even if the host drops the frame for
+ * lack of a connection. */
 void redial_note_frame(struct redial* redial, const uint8_t* frame, uint64_t now);
 /* Call this when bytes arrive from the gate. */
 void redial_heard(struct redial* redial);

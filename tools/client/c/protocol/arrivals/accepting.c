@@ -68,8 +68,8 @@ void ack_chosen_again(ph_core* core) {
     }
 }
 
-/* A basic sender gives up after a refusal but retransmits after silence, so it is not told of
- * temporary refusals. */
+/* A basic sender (one without the EXTENDED flag) is not told of temporary refusals: it would give
+ * up after a refusal, but retransmits if it gets no response. */
 void arrival_refuse(ph_core* core, const struct frame* frame, ph_error code) {
     const uint8_t detail = (uint8_t)code;
     if ((frame->flags & EXTENDED) != 0) {
@@ -104,8 +104,9 @@ bool arrival_admit(ph_core* core, struct arrival* arrival) {
     if (code == PH_OK && is_out_of_order(arrival) && !orders_have_room(core, arrival)) {
         code = OVERLOADED;
     }
-    /* After a withdrawal or while closing, keep the conversation here as long as an earlier turn is
-     * queued, so that this turn cannot overtake it at another provider. */
+    /* After a withdrawal or while closing, keep the conversation at this agent as long as one of
+     * its earlier requests is queued. Otherwise this message could overtake that request at another
+     * provider. */
     if ((code == PH_UNKNOWN_CAPABILITY || code == DRAINING) && arrival->order != NULL &&
         has_queued_ordered_job(core, arrival->order)) {
         code = OVERLOADED;

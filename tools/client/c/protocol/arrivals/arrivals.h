@@ -12,8 +12,8 @@ void seen_prefetch(const ph_core* core, const uint8_t* datagram, size_t bytes);
 void seen_prefetch_key(const ph_core* core, const struct frame* frame);
 void seen_add(ph_core* core, uint64_t hash);
 
-/* The hash of a message's fence. While the fence is in the seen table, the message is accepted only
- * if it is addressed to this agent's id, not to a capability. */
+/* The hash of a message's fence: an entry in the seen table that blocks late copies of the message.
+ * Copies addressed to a capability are not accepted; those to this agent's id still are. */
 static inline uint64_t fence_of(uint64_t hash) {
     return hash_add(hash, 1) | 1;
 }

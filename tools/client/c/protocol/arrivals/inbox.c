@@ -55,10 +55,10 @@ bool is_for_withdrawn_offer(ph_core* core, const struct frame* frame) {
     return name != NULL && offers_withdrawn(&core->offers, name);
 }
 
-/* Whether to accept a frame for a capability that the agent does not offer. Such a frame was meant
- * for an earlier user of the port, unless the agent is static and the router's configuration has
- * its offers. A basic sender's frame is accepted too, as it cannot act on a refusal. A language
- * binding accepts neither, because it has no handler for them. */
+/* Whether to accept a frame for a capability that the agent does not offer. Usually the frame was
+ * meant for an earlier user of the port. It is accepted if the agent is static (its offers are in
+ * the router's configuration), or if the sender lacks the EXTENDED flag and so cannot act on a
+ * refusal. A language binding never accepts such a frame, because it has no handler for it. */
 static bool accepts_unoffered(const ph_core* core, const struct frame* frame) {
     const struct registration* const own = &core->registration;
     const bool is_static = own->state != PH_NEW && own->schedule.lease == NEVER;
@@ -229,8 +229,9 @@ static bool add_job(ph_core* core, struct arrival* request) {
     return job != NULL;
 }
 
-/* A basic caller's request needs a job only for the queue timeout, or to pass its priority on to
- * the reply. A language binding adds its own job. If memory runs out, the request goes without. */
+/* A request without the EXTENDED flag needs a job record only for the queue timeout, or to pass its
+ * priority on to the reply. A language binding adds its own job. If memory runs out, the request is
+ * delivered without a job. */
 static void add_basic_job(ph_core* core, const struct arrival* request) {
     const struct frame* const frame = &request->frame;
     const bool is_timed = core->queue_timeout.limit != 0;

@@ -14,7 +14,7 @@ struct out_of_order_message {
     struct entry entry;
     struct link link;
     struct arrival arrival;
-    size_t weight; /* bytes charged to the quota, including a batch's future messages */
+    size_t weight; /* bytes charged to the quota, including the cost of unpacking a batch */
 };
 
 static uint64_t hash_seq(const struct order* order, uint32_t seq) {

@@ -30,8 +30,8 @@ static bool was_returned(ph_core* core, const struct frame* request) {
     return job != NULL && job->returned;
 }
 
-/* Whether the request is a turn that was handed over to another provider. Such a turn keeps its
- * ids, and a router may still select this agent for it. */
+/* Whether the request belongs to a conversation and was handed over to another provider. Such a
+ * request keeps its ids, and a router may still select this agent for it. */
 static bool was_handed_over(ph_core* core, const struct frame* request) {
     const struct job* const job =
         core->handover.is_active
@@ -53,7 +53,9 @@ static void probe(ph_core* core, struct arrival* arrival) {
         arrival->sender->selected_at = core->now;
     }
     if (has_signal) {
-        if (signal.kind == RECALL_DONE) { /* the job will no longer block a late copy */
+        if (signal.kind == RECALL_DONE) {
+            /* The recalled request's job will no longer block a late copy of the request, so the
+             * seen table must. */
             seen_add(core, hash_key(core, &frame->from, signal.conversation, signal.number));
         }
         backlog_probed(core, arrival->sender, frame, &signal);
@@ -162,8 +164,9 @@ static bool find_seq(ph_core* core, struct arrival* arrival) {
     return true;
 }
 
-/* Accepts a frame that requests no ACK. Only pub/sub frames are checked for duplicates: a feed
- * retransmits a message that a policy redirects, because its subscribers never get it. */
+/* Accepts a frame that requests no ACK. Only pub/sub frames are checked for duplicates: if a policy
+ * redirects a message to this agent, the subscribers never get it, so the publisher retransmits
+ * it. */
 static void take_unacknowledged(ph_core* core, struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
     const bool of_feed = (frame->flags & PART) != 0;
@@ -232,7 +235,8 @@ void arrivals_frame(ph_core* core,
             }
             arrival_complete(core, &arrival);
         }
-    } else if (arrival.order != NULL) { /* a duplicate in a new sequence: only advance it */
+    } else if (arrival.order != NULL) {
+        /* A duplicate in a new sequence is not delivered, but advances that sequence. */
         arrival.frame.bytes = 0;
         arrival_complete(core, &arrival);
     } else {

@@ -28,8 +28,8 @@ static void seen_put(struct seen* seen, uint64_t hash) {
     ++seen->count;
 }
 
-/* Adds to seen[0]. When that is half full, it doubles; or, at the age kRemember or the size
- * SEEN_MAX, it replaces seen[1], whose hashes are forgotten. */
+/* Adds the hash to seen[0]. When seen[0] is half full, its size doubles. But if it has reached the
+ * age kRemember or the size SEEN_MAX, it replaces seen[1] instead, and an empty seen[0] starts. */
 void seen_add(ph_core* core, uint64_t hash) {
     struct seen* const seen = core->arrivals.seen;
     if (seen[0].count * 2 >= seen[0].size) {

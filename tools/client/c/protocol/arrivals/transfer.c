@@ -11,11 +11,12 @@
 enum {
     PAYLOAD_MAX = MESSAGE_MAX + HEADERS_MAX + 2,
     OPEN_BYTES_MAX = 64 << 20, /* reassembly buffer for all incomplete messages */
-    SHORT_BYTES = 4 << 20,     /* extra buffer for messages of up to FIRST_FRAGMENTS */
+    SHORT_BYTES = 4 << 20,     /* extra buffer for messages of up to FIRST_FRAGMENTS fragments */
     TRANSFERS_MAX = 1024,
     BATCH_MAX = 64 << 10,  /* a batch is built to fit one datagram, so it is never longer */
     FRAGMENTS_PER_ACK = 8, /* an ACK is sent after this many, or after kFragmentsWait */
-    /* For basic senders. */
+    /* For basic senders (without the EXTENDED flag), which send only the fragments granted to
+     * them. */
     GRANTED = 64,  /* fragments granted beyond those received, over all messages */
     GAP_AGE = 3,   /* later fragments after which a gap counts as a loss */
     GAPS_MAX = 32, /* gaps listed in one ACK */
@@ -27,7 +28,8 @@ static const uint64_t kFragmentsWait = 1 * MS, kAskAgain = 10 * MS, kAskMax = 10
  * take longer than kTrickle at that rate. */
 static const uint64_t kTrickleAge = 250 * MS, kTrickle = 10000 * MS;
 
-/* The bytes charged to the sender's quota. The minimum pays for one of the TRANSFERS_MAX slots. */
+/* The bytes charged to the sender's quota for a buffer of `room` bytes. Even a small message is
+ * charged 1/TRANSFERS_MAX of the total, because the number of transfers is limited too. */
 static size_t weight_of(size_t room) {
     return max_u64(room, OPEN_BYTES_MAX / TRANSFERS_MAX);
 }
@@ -69,9 +71,10 @@ static bool trickles(const struct transfer* transfer, uint64_t now) {
            age * (transfer->count - transfer->held) > kTrickle * transfer->held;
 }
 
-/* The transfer to evict for a new message, or NULL. A stalled one goes first. Next is the one with
- * the fewest fragments among those that trickle, or whose sender would still hold more than the new
- * sender. Slow senders do not evict each other, or none would finish. */
+/* The transfer to evict for a new message, or NULL. A stalled transfer goes first. Otherwise the
+ * candidates are the transfers that trickle, and those whose sender would still hold more buffer
+ * space than the new sender. The candidate with the fewest received fragments is evicted. Slow
+ * senders do not evict each other, or none would finish. */
 static struct transfer* loser_to(ph_core* core, const struct arrival* arrival, size_t wanted) {
     const struct link* const all = &core->arrivals.transfers_by_age;
     const struct sender* const sender = arrival->sender;

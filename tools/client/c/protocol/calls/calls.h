@@ -81,9 +81,9 @@ ph_error part_start(ph_core* core,
                     const ph_header* headers,
                     uint64_t now);
 
-/* Gives an unstarted request back to its caller, because the agent closes and will start neither it
- * nor a later one. Only the ids of `request` are read. `is_for_capability`: another provider may
- * take it; otherwise it fails. */
+/* Gives an unstarted request back to its caller, because the agent is closing and will start no
+ * more requests. Only the ids of `request` are read. If `is_for_capability`, another provider may
+ * take the request; otherwise the request fails. */
 void request_return(ph_core* core, const ph_message* request, bool is_for_capability, uint64_t now);
 
 /* --- gather.c --- */
@@ -108,7 +108,8 @@ void gatherings_close(ph_core* core);
 bool all_sent(const ph_core* core);
 /* Starts closing: from now on, the agent accepts only replies. */
 void closing_begin(ph_core* core);
-/* Like closing_begin(), and closing_due() then deregisters once all is sent or the wait is over. */
+/* Like closing_begin(). In addition, closing_due() will deregister the agent once all messages are
+ * sent or the wait is over. */
 void closing_deliver(ph_core* core, uint64_t timeout, enum closing_wait wait, uint64_t now);
 /* Ends all calls, and deregisters. */
 void closing_give_up(ph_core* core, uint64_t now);

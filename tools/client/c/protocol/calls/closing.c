@@ -17,7 +17,8 @@ static const uint64_t kNoProgress = 3000 * MS; /* idle timeout; longer than a ro
 static const uint64_t kLingerMax = 500 * MS;
 /* The wait for ACKs of closing pings. It covers a failover and the next retransmission. */
 static const uint64_t kPingWait = 4000 * MS;
-/* How long a caller may still be searching: a search waits no longer for routers to settle. */
+/* How long a caller may keep searching for the provider that has its unacknowledged message. A
+ * search waits at most this long for the routers' tables to converge. */
 static const uint64_t kSearching = 15000 * MS;
 
 size_t ph_core_unreported(const ph_core* core) {
@@ -51,7 +52,8 @@ static bool may_send_ordered(const ph_core* core, const struct path* peer) {
 
 /* Announces the deregistration, with a RETURNED ACK, to callers that would otherwise wait. Older
  * routers report a deregistration like a lease expiry, which does not show that the provider is
- * gone. A caller also waits if it is searching for a lost message, or if its next turn is lost. */
+ * gone. A caller also waits if it is searching for a lost message, or if the next message of its
+ * conversation is lost. */
 static void tell_waiting_callers(ph_core* core) {
     if (core->ended || !will_deregister(core)) {
         return;
@@ -74,9 +76,10 @@ static void tell_waiting_callers(ph_core* core) {
     }
 }
 
-/* A caller's next turn may cross the notice that this agent closes. Only a refusal then proves that
- * the turn has not started, so a draining agent stays for one RTO after the notice, at most
- * kLingerMax. Returns the end of that wait, or 0 once it is over. */
+/* A conversation's next message may be in flight when its caller is told that this agent closes.
+ * Only a refusal then proves that the message was not processed, so a draining agent delays closing
+ * for one RTO after the notice, at most kLingerMax. Returns the end of that wait, or 0 once it is
+ * over. */
 static uint64_t linger_for_ordered(ph_core* core) {
     if (core->end.lingers_until == 0) {
         uint64_t longest = 0;
@@ -122,8 +125,8 @@ static uint64_t prepare_exit(ph_core* core) {
     return ordered_at != 0 ? ordered_at : stats_finish(core);
 }
 
-/* Cancels the queued requests of extended callers. Those callers retry them once this agent has
- * deregistered, so they must not start here. */
+/* Cancels the queued requests that have the EXTENDED flag. Their callers retry them once this agent
+ * has deregistered, so they must not start here. */
 static void drop_queued_requests(ph_core* core) {
     const struct link* const jobs = &core->arrivals.jobs_by_age;
     for (struct link *at = jobs->next, *next; at != jobs; at = next) {
@@ -170,7 +173,8 @@ void ph_core_finish(ph_core* core, uint64_t timeout, uint64_t now) {
 }
 
 /* Emits EVENT_UNSENT for each pub/sub message, reply or reply part that closing left undelivered.
- * Messages with receipts were already reported, and other short ones are expected to get lost. */
+ * Other messages get no event: their receipts have reported the failure, or they are short messages
+ * without receipts, whose loss the application must expect. */
 static void tell_unsent(ph_core* core) {
     struct link* const failed = &core->deliveries.failed;
     while (!list_is_empty(failed)) { /* backwards, since they failed newest first */
@@ -230,7 +234,8 @@ uint64_t closing_due(ph_core* core) {
         closing_give_up(core, now);
         return now;
     }
-    if (ph_core_unreported(core) == 0) { /* the socket is full, or requests are moving */
+    if (ph_core_unreported(core) == 0) {
+        /* The socket is full, or callers are moving requests to other providers. */
         return min_u64(give_up_at, now + MS);
     }
     if (end->step == DELIVERING && now >= end->begun_at + kSlow) {

@@ -62,8 +62,8 @@ static struct gathering* gathering_new(const void* data, size_t bytes, const str
     return made;
 }
 
-/* Files a call under the next ticket. This must precede the call's start, since it may end at
- * once. */
+/* Indexes `call` by the ticket that the next call will get. Do this before starting the call,
+ * because the call may end at once. */
 static void expect(ph_core* core, struct member_call* call, struct gathering* gathering) {
     call->gathering = gathering;
     call->ticket = core->coming_ticket;

@@ -62,7 +62,9 @@ ph_error reply_start(ph_core* core,
     if (error != PH_OK) {
         return error;
     }
-    replies_make_room(core, bytes); /* the reply is sent even without room: its work is done */
+    /* The reply is sent even if no room can be made, because the request has already been
+     * processed. */
+    replies_make_room(core, bytes);
     struct job* const job = job_find(core, &request->from, request->conversation, request->number);
     slots_note_reply(core, job, performative == FAILURE ? failure_kind(headers) : REPLY_OK);
     if (was_recalled(job)) {

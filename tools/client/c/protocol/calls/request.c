@@ -230,7 +230,8 @@ void requests_end(ph_core* core) {
     for (struct link* at = open->next; at != open; at = at->next) {
         struct delivery* const delivery = CONTAINER_OF(at, struct delivery, in_core);
         if (delivery->role == ROLE_REQUEST) {
-            /* Newest first, so that ending one request does not release the next. */
+            /* End the newest first. Otherwise ending a request could start the one that waits
+             * behind it. */
             list_prepend(&requests, &delivery->picked);
         }
     }

@@ -9,7 +9,7 @@
 #include "protocol/feeds/feeds.h"
 #include "protocol/transport/transport.h"
 
-/* A filler takes at most 1/FILLER_SHARE of a batch. */
+/* The padding record that fill_batch() adds takes at most 1/FILLER_SHARE of a batch. */
 enum { RECORD_ROOM = 20, ORDER_ROOM = 16, FILLER_SHARE = 3 };
 
 /* The minimum interval between two ACK requests that test whether a peer can read batches. */
@@ -156,8 +156,8 @@ void batches_send_to(ph_core* core, const ph_id* agent) {
     batch_groups_send_to(core, agent);
 }
 
-/* The provider that acknowledged messages have selected for this conversation, so that
- * unacknowledged ones follow them. NULL: send to the capability. */
+/* The provider that was selected for this conversation's acknowledged messages. Unacknowledged
+ * messages go to the same provider. NULL means that they go to the capability. */
 static const struct path* provider_of(ph_core* core, const ph_address* to, uint64_t conversation) {
     struct sequence* const sequence = sequence_find(core, &to->id, conversation);
     struct path* const peer =
@@ -383,8 +383,8 @@ ph_error ph_core_send_in(ph_core* core,
     return send_start(core, &message, &call, now);
 }
 
-/* If silent destinations have used up the total limit, any other one may still have LITTLE bytes
- * outstanding. */
+/* If unresponsive destinations have used up the total limit on unacknowledged bytes, any other
+ * destination may still have LITTLE bytes outstanding. */
 bool has_room_for(ph_core* core, const ph_address* to) {
     enum { LITTLE = 64 << 10 };
 

@@ -23,7 +23,7 @@ static const uint64_t kRestart = 10000 * MS, kRestartTry = 100 * MS;
  * and between notifications of the application. */
 static const uint64_t kConflictHeartbeat = 100 * MS, kConflictNotice = 1000 * MS;
 static const uint64_t kQueueMemory = 5000 * MS;
-static const uint64_t kResponseSlack = 20 * MS; /* by which a loaded host may delay a response */
+static const uint64_t kResponseSlack = 20 * MS; /* extra response delay on a loaded host */
 
 void schedule_open(struct heartbeat_schedule* schedule) {
     schedule->lease = schedule->busy_at = schedule->last_rtt = NEVER;
@@ -127,9 +127,10 @@ static bool is_router_busy(const struct registration* r) {
     return r->schedule.told > kHeartbeat || r->retry_after.refusal != PH_OK;
 }
 
-/* HELD_TRIES copies take 2.5 s. An update gets fewer: the router does not probe the id's holder for
- * it, and it must detect a dead router as soon as heartbeats would. An update without a key gets
- * only TRIES, because no cookie has shown that the router outlived the last heartbeat. */
+/* Sending HELD_TRIES copies takes 2.5 s. A register that only updates a session gets fewer copies:
+ * the router does not probe the id's holder for an update, and a dead router must be detected as
+ * soon as with heartbeats. An agent without a key sends an update only TRIES times, because no
+ * cookie has shown that the router was alive after the last heartbeat. */
 unsigned schedule_held_tries(const ph_core* core) {
     if (is_router_busy(&core->registration)) {
         return TRIES;

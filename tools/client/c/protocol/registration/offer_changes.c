@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Changes of the offers, from the application's call until the router's response.
  *
- * Changes are numbered, and a registration carries the offers as of one number. A refusal may not
- * say whether it concerns a change or the agent, so the next registration carries no change. If the
- * router accepts that one, the changes are retried in smaller groups until one is refused alone. */
+ * Changes are numbered, and a registration includes all changes up to some number. A refusal may
+ * not say whether it concerns a change or the agent, so the next registration carries no change. If
+ * the router accepts that registration, the changes are retried in smaller groups until a single
+ * change is refused. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
@@ -165,7 +166,7 @@ bool changes_refused(ph_core* core, const struct frame* error, uint64_t now) {
     struct offer_changes* const changes = &core->offers.changes;
     const uint64_t count = changes->sent - changes->resolved;
     if (count != 0 && error->performative == PH_UNAUTHORISED && (error->flags & UNSETTLED) != 0) {
-        return true; /* the router has lost the agent between two frames, whatever it offers */
+        return true; /* the router lost the registration between two frames; no offer was refused */
     }
     if (count == 0) {
         changes->refused = 0;

@@ -228,8 +228,8 @@ uint8_t* write_load(const ph_core* core, uint8_t* at) {
     if (offers->load_set) {
         return write32(write16(at, offers->load), offers->queued);
     }
-    /* Report a higher load while handlers fail at once. They are always idle, and would attract the
-     * requests of all other providers. */
+    /* Report a higher load while handlers fail immediately. Such a provider always looks idle, and
+     * would attract requests away from all other providers. */
     const unsigned penalty = core->now < core->health.penalty_until ? LOAD_MAX / 2 : 0;
     return write32(write16(at, (uint16_t)min_u64(requests + penalty, LOAD_MAX)), requests);
 }

@@ -6,14 +6,16 @@
 #include "protocol/registration/registration.h"
 
 enum {
-    PAGE_BYTES = 1024,                        /* padded query payload; limits the response */
+    /* The payload length to which a query is padded. It limits the length of the response. */
+    PAGE_BYTES = 1024,
     SMALL_PAGE_BYTES = DATAGRAM_MIN - HEADER, /* after a query was lost or too large */
-    /* Searches per query. Their candidates fit a small page even with the longest name. */
+    /* The maximum number of searches that share a query. Each adds a candidate provider to the
+     * query; that many fit SMALL_PAGE_BYTES even with the longest capability name. */
     CANDIDATES_MAX = 16,
 };
 
-/* Writes each search's candidate: the provider that has responded with "not seen". The router lists
- * all providers if it would have selected another one. */
+/* Writes the candidate of each search for a message: the provider that has responded with "not
+ * seen". If the router would have selected a different provider, it lists all providers. */
 static uint8_t* write_formers_tlv(const struct query* query, uint8_t* tlv) {
     uint8_t value[CANDIDATES_MAX * 12];
     uint8_t* end = value;

@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Tells a subscriber that it may have missed pub/sub messages. A publisher cannot tell an
- * unreachable subscriber from a dead one, and may close before it returns. The subscriber therefore
- * notifies its application of each outage that was long enough for that. The limits here must not
- * exceed the waits in feeds/feed_list.c. */
+ * unreachable subscriber from a dead one, and may close before the subscriber is reachable again.
+ * The subscriber therefore notifies its application of each outage in which a publisher may have
+ * presumed it dead. The limits here must not exceed the waits in feeds/feed_list.c. */
 #include "protocol/common/common.h"
 #include "protocol/registration/registration.h"
 
 static const uint64_t kHeartbeatGap = 3000 * MS;
-static const uint64_t kRegisterGap = 2500 * MS;      /* a restarted router has settled by then */
-static const uint64_t kNoticeDelay = 1000 * MS;      /* until all routers list the agent again */
+/* A restarted router's tables have converged after this time. */
+static const uint64_t kRegisterGap = 2500 * MS;
+/* Delay before an outage is reported, so that all routers list the agent again by then. */
+static const uint64_t kNoticeDelay = 1000 * MS;
 static const uint64_t kNoticeDuplicates = 2250 * MS; /* a router sends its notice several times */
 
 static void note_outage(ph_core* core, uint64_t now) {
@@ -44,8 +46,9 @@ static uint64_t take_suspended_time(struct reachability* state) {
                : 0;
 }
 
-/* Whether the router has lost the agent without restarting; after a restart, publishers would have
- * waited. Each `ack` frame of a session carries the same TLV_OUTAGES, in case the first is lost. */
+/* Whether the router has dropped the agent's registration without restarting. A restart does not
+ * count, because publishers wait for subscribers after it. All `ack` frames of a session carry the
+ * same TLV_OUTAGES, in case the first frame is lost. */
 static bool take_removal(struct reachability* state, const struct frame* router_ack, uint64_t gap) {
     const uint8_t* const uptime = payload_tlv(router_ack, TLV_OUTAGES, 4);
     if (uptime == NULL || read32(uptime) == state->unknown_until_ms) {
@@ -71,7 +74,8 @@ void reachability_take_router_ack(ph_core* core,
     const uint64_t gap =
         now - min_u64(now, r->schedule.renewed_at + r->schedule.rtt) + take_suspended_time(state);
     const bool was_removed = take_removal(state, router_ack, gap);
-    /* The router reports an undrain, but cannot know that a failover has ended a drain. */
+    /* The router sends a notice when an operator ends a drain, but not when a failover has ended
+     * it. */
     const bool drain_has_ended =
         take_drain(core, router_ack) && asked == TYPE_REGISTER && now >= state->duplicates_until;
     if (r->state == PH_NEW) {

@@ -8,17 +8,17 @@
 
 enum {
     TLV_AGE = 52,
-    COOKIES_MAX = 12, /* cookies returned per request; each retransmission may fetch one */
+    COOKIES_MAX = 12, /* cookies echoed per request; each retransmission may fetch a new cookie */
     DELAYS_MAX = 4,   /* consecutive temporary refusals before the next router is tried */
     NARROW_BYTES = DATAGRAM_MIN - HEADER, /* largest payload that fits any path */
 };
 
 /* The pause before a running agent tries its routers again, after all of them have refused it. */
 static const uint64_t kAllRefused = 2000 * MS;
-/* How long a restarted router is unsettled, while its agents register again. */
+/* How long a restarted router's tables may be incomplete, while its agents register again. */
 static const uint64_t kSettle = 2500 * MS;
-/* How much later than this agent the others may return from an outage: one retransmission interval
- * and a handshake. */
+/* How much later than this agent other agents may register again after an outage: one
+ * retransmission interval and a handshake. */
 static const uint64_t kOthersBack = 2000 * MS;
 
 /* How long a closing provider looks for a router to deregister at. */
@@ -28,15 +28,15 @@ static const uint64_t kLastSession = 50 * MS;
 /* How long after a move the previous router may still have the agent's old session. */
 static const uint64_t kOldSession = 2500 * MS;
 
-/* Whether this is a closing provider whose deregistration must reach a router, because callers wait
- * for a provider that no router has seen leave. If necessary it fails over, registers without
- * offers, and deregisters there. */
+/* Whether this is a closing provider whose deregistration must reach a router. Callers keep waiting
+ * for a provider until a router has seen it deregister. If necessary, the provider fails over,
+ * registers without offers, and deregisters at the new router. */
 static bool must_reach_router(const struct registration* r) {
     return r->leave_by != 0 && r->leave_by != NEVER;
 }
 
-/* Whether the routers have been silent for so long that one may have restarted and settled while no
- * agent could reach it. */
+/* Whether the routers have been silent for so long that one of them may have restarted, and ended
+ * its kSettle period, while no agent could reach it. */
 static bool is_long_lost(const struct registration* r, uint64_t now) {
     return r->state == PH_LOST && r->refusal == PH_OK &&
            now >= add_saturating(r->schedule.renewed_at, kSettle);
@@ -56,7 +56,7 @@ static bool may_try_others(const ph_core* core) {
     return core->registration.may_try && has_key(&core->identity);
 }
 
-/* Whether the current register continues an earlier one. */
+/* Whether the current register only adds offers to those of an earlier register. */
 static bool adds_offers(const struct registration* r) {
     return r->tlv_bytes != 0 && r->tlvs[0] == TLV_ADDS;
 }
@@ -148,8 +148,9 @@ static uint8_t* write_age(struct registration* r, uint64_t now) {
     return write32(begin_tlv(r->tlvs, TLV_AGE, 4), (uint32_t)min_u64(age_ms, UINT32_MAX));
 }
 
-/* Whether the process that now holds the id started before this one. It has then only taken the id
- * back, as it does after its router was silent. The margin allows for rounding and clock drift. */
+/* Whether the process that now holds the id started before this process. If so, the holder has only
+ * reclaimed its id, as it does after its router was silent. The margin allows for rounding and
+ * clock drift. */
 static bool is_holder_older(const struct registration* r, const struct frame* error, uint64_t now) {
     const uint64_t own = now - r->opened_at;
     uint64_t other;
@@ -222,10 +223,10 @@ static bool may_have_old_session(const struct registration* r, uint64_t now) {
     return r->joined_at != 0 && now < r->joined_at + kOldSession;
 }
 
-/* Decides whether a register says that the agent is draining. A running session at the previous
- * router would outrank a draining one until its lease expires. A closing agent refuses new work by
- * itself, so it defers the notice after a move. Any other agent defers it only if it has had to
- * register again since the move. */
+/* Decides whether a register says that the agent is draining. After a move to another router, the
+ * old, non-draining session would outrank a draining session until its lease expires. A closing
+ * agent refuses new work by itself, so after a move it defers announcing the drain. Any other agent
+ * defers that only if it has had to register again since the move. */
 static enum drain_notice choose_drain_notice(const ph_core* core, uint64_t now) {
     const struct registration* const r = &core->registration;
     if (!core->offers.draining || r->leave_by != 0) {
@@ -267,12 +268,14 @@ static void send_register(ph_core* core, uint64_t now) {
 }
 
 void registration_start(ph_core* core, uint64_t now) {
-    core->registration.slow_link.heartbeat = 0; /* a late heartbeat `ack` must not cancel this */
+    /* A late `ack` frame for a heartbeat must not cancel this registration. */
+    core->registration.slow_link.heartbeat = 0;
     send_register(core, now);
 }
 
-/* Registers the pending offer changes. If they only add offers, only those are sent, so the cost
- * does not grow with the number of offers. If that is interrupted, a full registration follows. */
+/* Registers the pending offer changes. If they only add offers, only the new offers are sent, so
+ * the cost does not grow with the total number of offers. If such a partial update is interrupted,
+ * a full registration follows. */
 static void register_changes(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     if (!changes_only_add(&core->offers) || r->retry_after.waits || r->is_checking ||
@@ -315,14 +318,15 @@ static void deregister(ph_core* core, uint64_t now) {
     stats_flush(core);
     if (must_reach_router(r) && r->drain == DRAIN_ANNOUNCED && may_have_old_session(r, now)) {
         r->drain = DRAIN_NONE;
-        registration_start(core, now); /* only a running session ends the old one */
+        registration_start(core, now); /* only a non-draining session replaces the old session */
         return;
     }
     r->tlv_bytes = r->delays = 0;
     ask(core, TYPE_DEREGISTER, now);
 }
 
-/* Whether a router may have accepted the first register, and another one could end that session. */
+/* Whether a router may have accepted the agent's first register without the agent learning of it,
+ * and another router could end that session. */
 static bool may_have_unconfirmed_session(const ph_core* core) {
     const struct registration* const r = &core->registration;
     return r->routers > 1 && r->refusal == PH_OK && has_key(&core->identity) && may_be_held(core);
@@ -390,8 +394,8 @@ static void next_router(ph_core* core, bool may_be_slow, uint64_t now) {
     ++r->schedule.silent;
     retry_after_cancel(&r->retry_after, r->router);
     r->refusals = 0;
-    /* Split registers from now on if a large one was lost. But if a large one has passed before, an
-     * update is first tried whole at the next router. */
+    /* Split registers into small frames from now on if a large register was lost. But if a large
+     * register has got through before, an update is first tried unsplit at the next router. */
     r->narrow |=
         r->request_bytes > NARROW_BYTES && !(r->has_wide_path && has_session(r) && r->routers > 1);
     if (r->state == PH_REGISTERED && !(may_be_slow && slow_link_suspect(core, now))) {
@@ -419,7 +423,8 @@ static void give_up_router_check(ph_core* core, uint64_t retry_at, uint64_t now)
         router_check_failed(&r->router_checks, now);
     }
     if (r->returning && (retry_at == 0 || r->tries > 1)) {
-        registration_start(core, now); /* the checked router may have accepted a copy */
+        /* The checked router may have accepted one copy of the register. */
+        registration_start(core, now);
         return;
     }
     r->epoch -= r->returning;
@@ -452,8 +457,8 @@ static void take_hello_response(ph_core* core, const struct frame* frame, uint64
     r->is_checking = true;
 }
 
-/* Handles a router's announcement of its shutdown. The router forwards the agent's messages until
- * another one has accepted the agent. */
+/* Handles a router's announcement of its shutdown. That router keeps forwarding the agent's
+ * messages until another router has accepted the agent. */
 static void leave_router(ph_core* core, uint64_t now) {
     struct registration* const r = &core->registration;
     r->next_at = schedule_plan_restart(core, now);
@@ -508,7 +513,8 @@ uint64_t registration_due(ph_core* core, uint64_t now) {
         send_request(core);
         r->schedule.retransmitted_at = now;
     }
-    /* An offer change never replaces an outstanding request, whose timer detects a dead router. */
+    /* An offer change never replaces an outstanding request, because that request's timer detects a
+     * dead router. */
     if (has_pending_changes(&core->offers) && r->asked == 0 && has_session(r) && r->leave_by == 0 &&
         now < r->next_at) {
         register_changes(core, now);
@@ -516,7 +522,7 @@ uint64_t registration_due(ph_core* core, uint64_t now) {
     return min_u64(next_due(r), slow_link_copy_at(r, now));
 }
 
-/* The heartbeat shows the router that this agent, which holds the id, is alive. */
+/* Sends a heartbeat to show the router that this agent, which holds the id, is alive. */
 void registration_conflict(ph_core* core, const struct frame* frame, uint64_t now) {
     struct registration* const r = &core->registration;
     if (r->state != PH_REGISTERED) {
@@ -540,7 +546,7 @@ static void return_cookie(ph_core* core, const struct frame* frame, uint64_t now
         return;
     }
     if (r->cookies == 0 && !adds_offers(r) && register_lacks_changes(core)) {
-        write_first_register(core, now); /* saves these changes a handshake of their own */
+        write_first_register(core, now); /* so the new changes need no separate handshake */
     }
     encode_request(core, now);
     if (++r->cookies == 1) {
@@ -572,8 +578,8 @@ static void retransmit_at(struct registration* r, uint8_t asked, uint64_t at) {
     r->next_at = at;
 }
 
-/* Handles the response to a deregister. A full router's retry times are followed for up to kLeaving
- * after closing began. */
+/* Handles the response to a deregister. If a full router gives a retry time, the deregister is
+ * resent then, unless that is kLeaving or more after closing began. */
 static void deregistered(ph_core* core,
                          const struct frame* frame,
                          uint64_t retry_at,
@@ -585,7 +591,8 @@ static void deregistered(ph_core* core,
         heartbeat(core, now); /* the response shows whether another process has the id */
     } else if (frame->type == TYPE_ACK && must_reach_router(r) && r->routers > 1 &&
                has_key(&core->identity)) {
-        /* A response to this hello shows that the router lived long enough to tell the others. */
+        /* A response to this hello shows that the router lived long enough to tell the other
+         * routers about the deregistration. */
         r->schedule.busy_at = NEVER;
         retransmit_at(r, TYPE_HELLO, now + kLastSession / 2);
         encode_request(core, now);
@@ -618,7 +625,7 @@ static void told_to_wait(ph_core* core, const struct frame* frame, uint64_t at, 
 static void delayed(ph_core* core, const struct frame* frame, uint8_t asked, uint64_t now) {
     struct registration* const r = &core->registration;
     const bool drains = frame->performative == DRAINING;
-    /* A change of offers may wait while the router has the agent. */
+    /* While the agent is still registered, a change of offers can be retried at the same router. */
     const bool has_agent =
         asked == TYPE_REGISTER && has_session(r) && !schedule_may_have_lapsed(&r->schedule, now);
     ++r->delays;

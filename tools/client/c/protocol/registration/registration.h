@@ -52,13 +52,14 @@ uint64_t offered_time(const ph_core* core, uint64_t now);
 uint64_t offers_age(const struct offers* offers, const char* name, uint64_t now);
 /* Records that a router has acknowledged the first `count` entries of offers->sent. */
 void offers_accepted(struct offers* offers, size_t count, uint64_t now);
-/* The length of a TLV that announces the offers from `first` on, so that a router keeps them. */
+/* The length of a TLV that announces the offers from index `first` on. The router keeps announced
+ * offers until later frames of the registration send them in full. */
 size_t announcement_bytes(const struct offer_list* list, size_t first);
 /* Writes that TLV with as many offers as fit in `room` bytes. Returns its end. */
 uint8_t* write_announcement(const struct offer_list* list, size_t first, uint8_t* at, size_t room);
-/* The name of the capability that a frame is for, or "" if there is none. Returns NULL if only a
- * pattern can cover it and the sender must add the name, or if the frame names a capability that
- * the agent does not offer. */
+/* The name of the capability that a frame is for, or "" if there is none. Returns NULL if the frame
+ * names a capability that the agent does not offer. Also returns NULL if only a pattern can match
+ * and the name is unknown, so that the sender must add it. */
 const char* offers_name_of(ph_core* core, const struct frame* frame);
 /* Whether the router has acknowledged that the capability with this name is withdrawn. */
 bool offers_withdrawn(const struct offers* offers, const char* name);
@@ -88,8 +89,8 @@ void changes_fail(ph_core* core, ph_error error);
 /* --- heartbeat_schedule.c --- */
 
 void schedule_open(struct heartbeat_schedule* schedule);
-/* Marks the agent as active. Returns when its next request is then due, or NEVER if no request was
- * postponed for idleness. */
+/* Marks the agent as active. If a request to the router was postponed because the agent was idle,
+ * returns when that request is now due; otherwise NEVER. */
 uint64_t schedule_note_work(struct heartbeat_schedule* schedule, uint64_t now);
 bool schedule_is_idle(const struct heartbeat_schedule* schedule, uint64_t now);
 
@@ -105,19 +106,21 @@ uint64_t schedule_next_beat(ph_core* core, uint64_t now);
 /* Starts fast polling of a router that has announced its shutdown. Returns the next poll's time. */
 uint64_t schedule_plan_restart(ph_core* core, uint64_t now);
 
-/* How many copies to send of a register that the router may hold for 1.5 s, while it probes the
- * id's holder. */
+/* How many copies to send of a register whose response the router may delay for 1.5 s, while it
+ * probes the id's current holder. */
 unsigned schedule_held_tries(const ph_core* core);
 /* Call this when a request is sent for the `tries`-th time. Returns when its response is
  * overdue. */
 uint64_t schedule_plan_try(ph_core* core, unsigned tries, bool held, uint64_t now);
 /* When to retry a request after a temporary refusal that gives no retry time. */
 uint64_t schedule_plan_refused(ph_core* core, uint64_t now);
-/* Updates the RTT from a response. `held`: the router may have delayed it on purpose. Returns
- * whether it seems to respond to a retransmission, so that the earlier copies were lost.
+/* Updates the RTT from a response. `held`: the router may have delayed the response on purpose.
+ * Returns whether the response seems to answer a retransmission, so that the earlier copies were
+ * lost.
  *
- * A sample counts from the first copy, so it is an upper bound. One that includes an outage or a
- * loss must not raise the RTT, or it would delay later retransmissions and failovers. */
+ * An RTT sample is measured from the first copy, so it is an upper bound. A sample that includes an
+ * outage or a loss must not raise the RTT, or later retransmissions and failovers would be
+ * delayed. */
 bool schedule_take_response(struct heartbeat_schedule* schedule, bool held, uint64_t now);
 
 /* Rate limits: whether a `conflict` error triggers a heartbeat, and whether it is passed to the
@@ -168,8 +171,8 @@ bool slow_link_suspect(ph_core* core, uint64_t now);
 bool slow_link_is_silent(const struct registration* registration);
 /* Whether a new source port would interrupt a transfer that is probably still running. */
 bool slow_link_needs_port(const struct registration* registration, uint64_t now);
-/* If the frame acknowledges the overdue heartbeat, cancels the failover and reopens that request.
- */
+/* If the frame acknowledges the overdue heartbeat, cancels the failover, makes that heartbeat the
+ * outstanding request again, and returns true. */
 bool slow_link_take_router_ack(struct registration* registration, const struct frame* frame);
 
 /* --- router_checks.c --- */
@@ -177,19 +180,20 @@ bool slow_link_take_router_ack(struct registration* registration, const struct f
 enum { TLV_CONDITION = 49 };
 
 /* Call this after the `ack` frame of a heartbeat. Returns the index of the router to check next, or
- * that of the agent's own router if no check is due. `urgent`: the router is shutting down, so a
- * round starts at once. */
+ * that of the agent's own router if no check is due. `urgent`: the agent's router is shutting down,
+ * so a round of checks starts at once. */
 unsigned router_check_choose(ph_core* core, enum condition condition, bool urgent, uint64_t now);
 /* Whether the `condition` that the checked router reports justifies a move there. */
 bool router_check_is_better(const struct router_checks* router_checks, enum condition condition);
 /* Call this on the response to a hello. Returns whether the RTT has fallen since the first hello of
  * the series. The loss at the agent's router may then have come from congestion that is over. */
 bool router_check_see_queue_drain(struct registration* registration, uint64_t now);
-/* Counts a response to a hello. Returns false if the router must respond to another one. */
+/* Counts a response to a hello. Returns false if the checked router must respond to more hellos
+ * before the agent moves there. */
 bool router_check_take_hello(struct registration* registration, uint64_t now);
 /* Updates the loss score for a heartbeat that got a response after `lost` copies did not. */
 void router_check_note_heartbeat(struct registration* registration, unsigned lost, uint64_t now);
-/* When the loss measurement needs the next heartbeat; NEVER: none is running. */
+/* When the loss measurement needs the next heartbeat; NEVER if no measurement is running. */
 uint64_t router_check_next_sample(const struct router_checks* router_checks, uint64_t now);
 /* Records a move to another router. `returned`: a failback to one that is earlier in the list. */
 void router_check_moved(struct router_checks* router_checks, bool returned, uint64_t now);
@@ -269,8 +273,8 @@ struct link* query_for_searches(
 
 /* --- registration.c --- */
 void registration_start(ph_core* core, uint64_t now);
-/* These two may end the registration. Their caller then ends all calls and notifies the
- * application. */
+/* These two functions may end the registration. Their caller must then end all of the application's
+ * calls and notify the application. */
 void registration_take_response(ph_core* core, const struct frame* frame, uint64_t now);
 uint64_t registration_due(ph_core* core, uint64_t now);
 /* Handles the error `conflict`: another endpoint claims this agent's id. */
@@ -280,8 +284,8 @@ void registration_check(ph_core* core, uint64_t now);
 void registration_check_routes(ph_core* core, uint64_t now);
 /* Call this when the host has opened a new connection to this router's gate. */
 void registration_connected(ph_core* core, unsigned router, uint64_t now);
-/* Call this when the host has no connection to this router's gate. A refusal by the gate counts
- * like one by the router. */
+/* Call this when the host has no connection to this router's gate. A refusal by the gate is handled
+ * like a refusal by the router. */
 void registration_no_connection(ph_core* core, unsigned router, bool is_refusal, uint64_t now);
 /* Starts the deregistration. */
 void registration_end(ph_core* core, uint64_t now);

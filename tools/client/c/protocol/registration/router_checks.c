@@ -32,7 +32,8 @@ enum { LOSS_WEIGHT = 4, LOST_COPIES_MAX = 2, LOSS_SCORE_MAX = 14 };
 enum { HELLOS_TO_LEAVE = 16, HELLOS_TO_RETURN = 8, HELLOS_AFTER_LOSS = 32 };
 
 static const uint64_t kSampleInterval = 10 * MS;
-static const uint64_t kQueueDrain = 10 * MS; /* a fall in RTT that exceeds host jitter */
+/* A fall in RTT by more than this shows that a queue has drained. Less may be host jitter. */
+static const uint64_t kQueueDrain = 10 * MS;
 
 static bool measures_loss(const struct registration* r, uint64_t now) {
     return r->routers > 1 && r->schedule.told <= kSecond && !schedule_is_idle(&r->schedule, now);
@@ -104,7 +105,8 @@ static unsigned hellos_needed(const struct registration* r, uint64_t now) {
     if (r->router_checks.suspects_loss) {
         return HELLOS_AFTER_LOSS;
     }
-    return measures_loss(r, now) ? HELLOS_TO_RETURN : 1; /* loss may have looked like silence */
+    /* The agent may have left that router because packet loss made it seem silent. */
+    return measures_loss(r, now) ? HELLOS_TO_RETURN : 1;
 }
 
 bool router_check_see_queue_drain(struct registration* registration, uint64_t now) {
@@ -114,7 +116,8 @@ bool router_check_see_queue_drain(struct registration* registration, uint64_t no
     return t->escapes_loss && t->condition != CUT_OFF && rtt + kQueueDrain < t->first_trip;
 }
 
-/* No heartbeat is sent during a series of hellos, so the series ends early when one is due. */
+/* No heartbeat is sent during a series of hellos, so the series ends early when a heartbeat is
+ * due. */
 bool router_check_take_hello(struct registration* registration, uint64_t now) {
     struct router_checks* const t = &registration->router_checks;
     return ++t->hellos >= hellos_needed(registration, now) || t->condition == CUT_OFF ||

@@ -121,9 +121,9 @@ static void append(struct merge* merge, const struct router_address* address, un
     merge->routers += !duplicate;
 }
 
-/* The core's pass through its routers must survive an update. A known address therefore keeps its
- * position, although name servers rotate their answers. If the core uses an address that is gone,
- * it continues from the preceding one. */
+/* An update must not disturb the order in which the core tries its routers. A known address
+ * therefore keeps its position, although name servers rotate their answers. If the core uses an
+ * address that is gone, the core continues from the preceding address. */
 void router_list_update(struct router_list* list,
                         ph_core* core,
                         unsigned name,

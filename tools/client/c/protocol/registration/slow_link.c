@@ -12,11 +12,13 @@
 
 enum { BULK_BYTES = 32 << 10 };
 
-static const uint64_t kInFlight = 100 * MS; /* frames from a dead router may still arrive */
+/* How long frames that a router sent before it died may still arrive. */
+static const uint64_t kInFlight = 100 * MS;
 /* The longest gap between frames while TCP repairs a loss. */
 static const uint64_t kGapMax = 5000 * MS;
 static const uint64_t kLossMemory = 2000 * MS;
-static const uint64_t kQueue = 2 * MS; /* a smaller delay may come from the hosts */
+/* The minimum extra delay that counts as queueing on the link. Less may come from the hosts. */
+static const uint64_t kQueue = 2 * MS;
 /* The interval between extra copies of an overdue heartbeat. It gives 16 copies before a failover,
  * of which one gets through even at 70% loss. */
 static const uint64_t kCopyInterval = 60 * MS;
