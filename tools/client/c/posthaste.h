@@ -40,7 +40,7 @@ typedef enum ph_error {
     PH_UNKNOWN_AGENT = 1,
     PH_UNKNOWN_CAPABILITY = 2,
     PH_NO_PROVIDER = 3,
-    PH_UNAUTHORISED = 7, /* a content policy dropped this message, and no other */
+    PH_UNAUTHORISED = 7, /* a content policy dropped this message; others are unaffected */
     PH_RATE_LIMITED = 8, /* rate-limited until the timeout; no application got the message */
     PH_TOO_LARGE = 11,
     PH_CONFLICT = 14,   /* another process claims this id; the agent stays registered */
@@ -62,7 +62,7 @@ typedef enum ph_error {
     PH_PENDING = 114,           /* the next part of a reply has not come yet */
     PH_LIMITED_NO_ANSWER = 115, /* rate-limited until the timeout; it may have arrived */
     PH_REVOKED = 116,           /* a changed access rule has ended a request that had arrived */
-    PH_GATE_REFUSED = 117       /* no connection to a gate, as for a wrong certificate */
+    PH_GATE_REFUSED = 117       /* cannot connect to a gate, e.g. a wrong certificate */
 } ph_error;
 
 /* Returns false if no application has received the message, so that a retry is safe. */
@@ -128,7 +128,7 @@ typedef struct ph_header {
     const char* value;
 } ph_header;
 
-/* The header of a failure that has its code, such as "closed". See ph_fail_with(). */
+/* The name of the header that holds a failure's code, such as "closed". See ph_fail_with(). */
 #define PH_CODE_HEADER "code"
 /* A failure has this header if no application has started the request: its provider has closed, or
  * has rejected it after its queue timeout. */
@@ -136,7 +136,7 @@ typedef struct ph_header {
 
 /* When to retry a request at another provider, although the first one may have started it. */
 typedef enum ph_repeat {
-    PH_IF_GONE, /* the default */
+    PH_IF_GONE, /* if the provider has ended or restarted; the default */
     PH_NEVER,
     PH_IF_SILENT,            /* also if the provider is silent for 2 s */
     PH_REPEAT_RANGE = 0xffff /* not an option; reserves the values of ph_repeat_up_to() */
@@ -148,8 +148,9 @@ ph_repeat ph_repeat_up_to(ph_repeat when, unsigned providers);
 
 /* Options of one request or message. */
 typedef struct ph_context {
-    /* A conversation keeps its provider and its order. 0: a message to a capability, and each
-     * request, is a conversation of its own. ph_conversation() gives the number for a name. */
+    /* The messages of a conversation go to one provider, in order. With 0, each request and each
+     * message to a capability is a conversation of its own. ph_conversation() maps a name to a
+     * number. */
     uint64_t conversation;
     const char* traceparent;  /* see ph_request_traced() */
     const ph_header* headers; /* may be NULL; a pub/sub message has none */
@@ -175,8 +176,9 @@ typedef struct ph_options {
     uint16_t mtu;      /* the network's MTU, 1280 to 9216; 0: discovered, up to 9000 */
 } ph_options;
 
-/* How an agent proves who it is. Each member may be NULL. No other user may access the files. The
- * files need OpenSSL's libcrypto 3. Where that is missing, an agent without files has no key. */
+/* How an agent proves who it is. Each member may be NULL. The files must grant no access to "other"
+ * users, and need OpenSSL's libcrypto 3. If libcrypto is missing, an agent that names no files runs
+ * without a key. */
 typedef struct ph_identity {
     /* An Ed25519 key in PEM format; created if it is missing. NULL: a new key in memory. */
     const char* key_file;
@@ -262,9 +264,9 @@ typedef struct ph_agent ph_agent;
 ph_agent* ph_open(const char* routers, const ph_options* options);
 /* Like ph_open(), with an identity, which may be NULL. errno is EINVAL if a file cannot be used. */
 ph_agent* ph_open_as(const char* routers, const ph_options* options, const ph_identity* identity);
-/* No signal interrupts the calls of an agent that was opened by the two link names above, since
- * applications that were built for release 0.1.0 do not expect it. Applications that are compiled
- * with this header get the two below instead, unless they define PH_NO_INTERRUPTS. */
+/* The library symbols ph_open and ph_open_as open agents whose calls are never interrupted by
+ * signals, because applications built for release 0.1.0 do not expect PH_INTERRUPTED. This header
+ * maps both names to the two functions below, unless PH_NO_INTERRUPTS is defined. */
 ph_agent* ph_open_interruptible(const char* routers, const ph_options* options);
 ph_agent* ph_open_as_interruptible(const char* routers,
                                    const ph_options* options,
@@ -279,11 +281,11 @@ typedef void ph_undelivered(
     void* context, const ph_address* to, const void* data, size_t bytes, ph_error error);
 /* Stops accepting messages, delivers those in flight, and deregisters. Requests that the
  * application has not received go to another provider, or fail if they name no capability. Other
- * messages stay for ph_receive(). Calls in other threads return: ph_receive() NULL, the others
- * PH_CLOSED. -1: waits until each message has arrived or failed. Returns PH_OK if all acknowledged
- * messages and replies since the last ph_flush() have arrived, else the first error. `undelivered`
- * may be NULL; the calling thread calls it for each message that fails during this call. A signal
- * ends the wait like the timeout. ph_close() must follow. */
+ * messages stay for ph_receive(). Calls in other threads return: ph_receive() with NULL, the others
+ * with PH_CLOSED. A timeout of -1 waits until each message has arrived or failed. Returns PH_OK if
+ * all acknowledged messages and replies since the last ph_flush() have arrived, else the first
+ * error. `undelivered` may be NULL; the calling thread calls it for each message that fails during
+ * this call. A signal ends the wait like the timeout. ph_close() must follow. */
 ph_error ph_finish(ph_agent* agent, int timeout_ms, ph_undelivered* undelivered, void* context);
 /* Like ph_finish(), without a result. Waits as long as messages make progress, and gives up after 3
  * s without any. If messages are lost, it tells ph_identity.notify, or else standard error. */
@@ -330,8 +332,8 @@ ph_error ph_send_traced(ph_agent* agent,
                         size_t bytes,
                         const char* traceparent,
                         ph_flags flags);
-/* Like ph_request() and ph_send(), with a context, which may be NULL. Without one, PH_NOT_DELIVERED
- * is returned only if a router is unreachable; other timeouts are PH_NO_ANSWER. */
+/* Like ph_request() and ph_send(), with a context, which may be NULL. Without a context,
+ * PH_NOT_DELIVERED is returned only if a router is unreachable; other timeouts are PH_NO_ANSWER. */
 ph_error ph_request_in(ph_agent* agent,
                        ph_address to,
                        const void* data,
@@ -356,8 +358,9 @@ ph_error ph_request_stream(ph_agent* agent,
                            const ph_context* context,
                            int timeout_ms,
                            ph_stream** stream);
-/* Waits for the next part, which is the caller's to free. PH_OK and NULL: the reply is complete.
- * After PH_FAILED the part has the text. After PH_INTERRUPTED it may be called again. */
+/* Waits for the next part, which the caller must free. PH_OK with a NULL part: the reply is
+ * complete. After PH_FAILED the part has the error text. After PH_INTERRUPTED, the call may be
+ * repeated. */
 ph_error ph_next_part(ph_stream* stream, ph_message** part);
 /* Like ph_next_part(), with a time limit. PH_PENDING: the part has not come; the stream stays
  * open. */
@@ -390,8 +393,8 @@ typedef struct ph_gathered {
     ph_message* answer; /* as from ph_request() */
 } ph_gathered;
 
-/* Sends a request to each of ph_providers(), and returns each one's reply or error by the
- * timeout. */
+/* Sends a request to each provider that ph_providers() lists. Returns the reply or error of each
+ * provider, at the latest when the timeout expires. */
 ph_error ph_gather(ph_agent* agent,
                    const char* capability,
                    const void* data,
@@ -411,14 +414,15 @@ ph_error ph_gather_with_priority(ph_agent* agent,
                                  ph_gathered** results,
                                  size_t* count);
 void ph_free_gathered(ph_gathered* results, size_t count); /* also frees the replies */
-/* Waits until acknowledged messages and pub/sub messages have arrived. Returns the first new error;
- * PH_NO_ANSWER if a live subscriber has not confirmed a pub/sub message. So does ph_finish(). */
+/* Waits until acknowledged messages and pub/sub messages have arrived. Returns the first error
+ * since the previous call. Like ph_finish(), it returns PH_NO_ANSWER if a live subscriber has not
+ * confirmed a pub/sub message. */
 ph_error ph_flush(ph_agent* agent, int timeout_ms);
-/* The next message, which is the caller's to free. -1: waits forever. NULL: errno is ETIMEDOUT if
- * none came in time, EINTR after a signal, or ESHUTDOWN if the agent is closed or another host has
- * its id. Up to 64 MiB of messages wait; after that, the senders with the most queued must retry
- * later. Senders are served round-robin. Requests whose callers have stopped waiting are
- * skipped. */
+/* Returns the next message, which the caller must free. A timeout of -1 waits forever. NULL: errno
+ * is ETIMEDOUT if none came in time, EINTR after a signal, or ESHUTDOWN if the agent is closed or
+ * another host has its id. Up to 64 MiB of messages wait; after that, the senders with the most
+ * queued must retry later. Senders are served round-robin. Requests whose callers have stopped
+ * waiting are skipped. */
 ph_message* ph_receive(ph_agent* agent, int timeout_ms);
 /* Sets how many requests the application handles at once. A request occupies a slot from
  * ph_receive() until the reply, or until it is freed and its caller has stopped waiting. While all
@@ -431,7 +435,8 @@ ph_error ph_set_slots(ph_agent* agent, unsigned slots);
  * "overloaded" and PH_UNBEGUN_HEADER. Other messages stay. 0 or -1: no limit, the default. An
  * application that waits on ph_fd() without ph_set_slots() always gets its last queued message. */
 ph_error ph_set_queue_timeout(ph_agent* agent, int timeout_ms);
-/* How many pub/sub messages the agent has missed, also those that no message has followed yet. */
+/* How many pub/sub messages the agent has missed, including gaps that ph_missed() cannot report yet
+ * because no later message has arrived. */
 uint64_t ph_agent_missed(ph_agent* agent);
 /* How often the agent has been unreachable for so long that publishers may have presumed it dead.
  * After each such outage it may lack pub/sub messages that ph_agent_missed() does not count. */
@@ -443,10 +448,11 @@ ph_error ph_reply_with(ph_agent* agent,
                        const void* data,
                        size_t bytes,
                        const ph_header* headers);
-/* Sends a part of the reply; ph_reply() or ph_fail() ends it. Waits while the caller is behind.
- * PH_CANCELLED: the caller has stopped waiting, or has not read while others needed this thread or
- * the room. A caller that has not asked for parts gets them joined with the reply, and without
- * their headers. `request` must be from the library, and not freed. */
+/* Sends a part of the reply; ph_reply() or ph_fail() ends the reply. Waits while the caller is
+ * behind in reading. PH_CANCELLED: the caller has stopped waiting, or has stopped reading while
+ * other callers needed this thread or the buffer space. A caller that has not asked for parts gets
+ * them joined with the reply, and without their headers. `request` must be from the library, and
+ * not freed. */
 ph_error ph_reply_part(ph_agent* agent,
                        const ph_message* request,
                        const void* data,
@@ -481,13 +487,14 @@ ph_error ph_withdraw(ph_agent* agent, const char* capability, int timeout_ms);
  * flight have arrived or failed. Running conversations go on: receive their messages and reply,
  * then close. */
 ph_error ph_drain(ph_agent* agent, int timeout_ms);
-/* Drains, and also hands conversations over: the turns that the application has not received, and
- * later ones, move to another provider in order. While there is no other provider, they stay. Waits
- * up to 0.5 s longer than ph_drain(), for callers to take their queued requests. Call ph_leave()
- * next. Use it unless the application keeps the state of a conversation in its own memory. */
+/* Drains, and also hands conversations over: their requests that the application has not received,
+ * and later ones, move to another provider in order. They stay queued while there is no other
+ * provider. Waits up to 0.5 s longer than ph_drain(), for callers to take their queued requests.
+ * Call ph_leave() next. Prefer this to ph_drain() unless the application keeps the state of a
+ * conversation in its own memory. */
 ph_error ph_hand_over(ph_agent* agent, int timeout_ms);
-/* Sets the load that heartbeats report, for PH_LEAST_LOADED: 0 to 1000, and the length of a queue.
- * Until then both are the number of requests that have arrived and are not freed. */
+/* Sets the load (0 to 1000) and the queue length that heartbeats report, for PH_LEAST_LOADED.
+ * Before the first call, both are the number of requests that have arrived and are not freed. */
 ph_error ph_set_load(ph_agent* agent, unsigned per_mille, uint32_t queued);
 /* Lists the providers that may get messages for a name now. Release the array with free(). */
 ph_error ph_providers(ph_agent* agent,
@@ -528,8 +535,8 @@ typedef struct ph_event {
 /* Creates a core. Times are in microseconds of any clock that does not jump. `routers`: how many
  * there are. NULL: no memory, or an option is wrong. */
 ph_core* ph_core_new(const ph_options* options, unsigned routers, uint64_t now);
-/* Like ph_core_new(), with an identity, which may be NULL. ph_core_input() reads the secret file
- * again. */
+/* Like ph_core_new(), with an identity, which may be NULL. ph_core_input() may block on file I/O,
+ * because it rereads the secret file for each registration. */
 ph_core* ph_core_new_as(const ph_options* options,
                         const ph_identity* identity,
                         unsigned routers,
@@ -547,9 +554,9 @@ bool ph_core_input_late(
 /* Runs the timers that are due. Call it after the other functions, and at the time that it
  * returns. */
 uint64_t ph_core_due(ph_core* core, uint64_t now);
-/* The next datagram to be sent, valid until another function is called, and the index of its
- * router. Returns its length, or 0. While the agent moves, messages go to the old router until the
- * new one has acknowledged; take datagrams from both. */
+/* Gets the next datagram to send, valid until another function is called, and the index of its
+ * router. Returns its length, or 0 if there is none. While the agent changes routers, messages go
+ * to the old router until the new one has acknowledged; accept input from both routers. */
 size_t ph_core_output_to(ph_core* core, const uint8_t** datagram, unsigned* router);
 /* Like ph_core_output_to(), for applications that use one router at a time: all datagrams go to
  * ph_core_router(). */
@@ -661,7 +668,7 @@ bool ph_core_has_room(const ph_core* core, const ph_message* request);
 /* Until when the caller of a request waits. 0: it has given up. UINT64_MAX: that is not known. */
 uint64_t ph_core_deadline(const ph_message* request);
 /* See ph_offer(), ph_withdraw() and ph_drain(). After PH_OK, the event PH_CHANGED has the router's
- * response to all changes since the previous one. */
+ * response to all changes since the previous PH_CHANGED. */
 ph_error ph_core_offer(ph_core* core, const char* capability, uint64_t now);
 ph_error ph_core_withdraw(ph_core* core, const char* capability, uint64_t now);
 ph_error ph_core_drain(ph_core* core, uint64_t now);
@@ -680,8 +687,9 @@ uint64_t ph_core_tenant_of(ph_core* core, ph_id of, uint64_t timeout, uint64_t n
 uint64_t ph_core_missed(const ph_core* core);
 /* See ph_agent_outages(). */
 uint64_t ph_core_outages(const ph_core* core);
-/* Bytes of acknowledged messages, requests and replies that still await their ACK. The ACK of a
- * quick reply may take a second. */
+/* Bytes of acknowledged messages, requests and replies that still await their ACK, plus bytes of
+ * pub/sub messages not sent yet. It is also nonzero while a subscriber has yet to confirm pub/sub
+ * messages. The ACK of a quick reply may take a second. */
 size_t ph_core_unreported(const ph_core* core);
 /* The first error of an acknowledged message since the last call. */
 ph_error ph_core_failure(ph_core* core);
@@ -731,8 +739,8 @@ typedef struct ph_crypto {
     bool (*sign)(void* context, const ph_key* key, const void* data, size_t bytes, uint8_t* to);
     /* The function X25519 of RFC 7748. Both arguments and the result have PH_KEY_BYTES. */
     bool (*x25519)(void* context, const uint8_t* scalar, const uint8_t* point, uint8_t* to);
-    /* SipHash-2-4 with PH_TAG_KEY_BYTES and PH_TAG_BYTES. `to` lies within the data. It may be
-     * called for each datagram. */
+    /* SipHash-2-4 with a key of PH_TAG_KEY_BYTES; writes PH_TAG_BYTES. `to` points into `data`. The
+     * core may call this function for each datagram. */
     void (*siphash)(void* context, const uint8_t* key, const void* data, size_t bytes, uint8_t* to);
     void* context;
 } ph_crypto;
@@ -827,7 +835,8 @@ ph_error ph_core_send_datagram(ph_core* core, const ph_datagram* datagram, uint6
 /* The longest datagram that the path to an agent is known to take. While long datagrams are sent,
  * the core probes the path, so the value may rise and fall. */
 size_t ph_core_datagram_bytes(ph_core* core, ph_id to);
-/* Before this time datagrams should wait: a rate limit holds, or the socket is full. */
+/* Returns the time until which the application should hold back datagrams, because a rate limit
+ * applies or the socket is full. */
 uint64_t ph_core_datagrams_wait_until(const ph_core* core, uint64_t now);
 
 #pragma GCC visibility pop

@@ -6,7 +6,8 @@
 #include "host/agent/agent.h"
 
 enum {
-    /* Limit for ph_leave()'s drain, so that a silent router cannot delay requests. */
+    /* Longest wait of ph_leave() for ph_drain(), so that a silent router cannot delay serving the
+     * queued requests. */
     DRAIN_MS = 1000,
     DEREGISTER_MS = 4000, /* wait for deregistration; a provider may have to fail over first */
 };
@@ -78,7 +79,7 @@ static ph_error deliver(ph_agent* agent,
     *losses = (struct losses){.count = all->lost, .error = all->lost_error};
     list_clear(&losses->kept);
     for (struct link* at; (at = list_take(&all->failed)) != NULL;) {
-        list_prepend(&losses->kept, at); /* restores the order: they failed last to first */
+        list_prepend(&losses->kept, at); /* `failed` is newest first, so this reverses it */
     }
     all->lost = 0;
     all->lost_error = PH_OK;
@@ -165,7 +166,8 @@ void ph_end(ph_agent* agent) {
 
 void ph_close(ph_agent* agent) {
     if (agent->transport.forked) {
-        wakeup_close(&agent->ready); /* free nothing: the parent may have been changing it */
+        /* Do not free the agent: another thread may have been changing it during fork(). */
+        wakeup_close(&agent->ready);
         return;
     }
     ph_end(agent);
@@ -174,7 +176,8 @@ void ph_close(ph_agent* agent) {
 
 /* --- a provider's exit that fails no request --- */
 
-/* Senders may address the agent by its id, or have a route from before the drain. */
+/* Makes the core refuse new messages. Draining alone does not stop senders that address the agent
+ * by its id, or that have a route from before the drain. */
 static void refuse_new_messages(ph_agent* agent) {
     pthread_mutex_lock(&agent->lock);
     agent->core->leaving = true;

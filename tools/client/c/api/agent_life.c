@@ -4,7 +4,9 @@
 
 #include "host/agent/agent.h"
 
-enum { OPEN_MS = 10000, ADDRESS_MS = 1250 /* per address; a silent one is left after 1 s */ };
+/* ph_open() waits for OPEN_MS, or for ADDRESS_MS per router address if that is longer. The agent
+ * gives up on a silent address after 1 s. */
+enum { OPEN_MS = 10000, ADDRESS_MS = 1250 };
 
 /* Waits for the first registration. Returns 0 or an errno value. */
 static int await_registration(ph_agent* agent) {
@@ -110,8 +112,8 @@ uint64_t ph_agent_outages(ph_agent* agent) {
     return read_counter(agent, ph_core_outages);
 }
 
-/* Opens the descriptor of ph_fd() on first use. An agent without it saves a descriptor, and two
- * system calls per message. */
+/* Opens the descriptor of ph_fd() on first use. An agent that never calls ph_fd() thus saves a
+ * descriptor, and two system calls per message. */
 static void open_ready(ph_agent* agent) {
     pthread_mutex_lock(&agent->lock);
     if (agent->ready.fd < 0 && wakeup_open(&agent->ready)) {

@@ -104,8 +104,9 @@ static ph_message* take_any(ph_agent* agent) {
     return message;
 }
 
-/* Returns the next message, skipping requests whose callers have given up. An application that
- * found ph_fd() readable must not block, so a blocking call gets the last message in any case. */
+/* Returns the next message or NULL, skipping requests whose callers have given up. If the
+ * application uses ph_fd() and `timeout_ms` is not 0, the last queued message is never skipped: a
+ * call after ph_fd() was readable must not block. */
 static ph_message* take(ph_agent* agent, int timeout_ms) {
     const bool polls =
         timeout_ms != 0 && atomic_load_explicit(&agent->polled, memory_order_relaxed);
@@ -124,9 +125,9 @@ int ph_remaining_ms(const ph_message* request) {
     return ms_until(ph_core_deadline(request));
 }
 
-/* Receives with a timeout of 0. During the grace period (see alarm.c) only callers read the socket,
- * so read it here. Otherwise the agent's thread may have acknowledged a message without having set
- * is_ready yet; taking the lock waits for that. */
+/* Receives with a timeout of 0. During the grace period (see alarm.c) the agent's thread ignores
+ * the socket, so this call reads it. At other times that thread may have acknowledged a message
+ * without having set is_ready yet; taking the lock waits until it has. */
 static ph_message* take_without_waiting(ph_agent* agent) {
     pthread_mutex_lock(&agent->lock);
     if (agent->polling.callers_read) {
@@ -242,7 +243,7 @@ ph_error ph_reply_part(ph_agent* agent,
         }
         error = await(agent, FOR_ROOM, NEVER);
     }
-    /* ph_end() waits as long as messages make progress, so further parts could keep it forever. */
+    /* Refuse parts during shutdown: ph_end() waits while messages make progress, maybe forever. */
     error = is_open(agent) ? error : PH_CLOSED;
     if (error == PH_OK) {
         const uint64_t now = now_us();

@@ -178,7 +178,7 @@ ph_error ph_request_stream(ph_agent* agent,
     return PH_OK;
 }
 
-/* The caller holds the lock. Like ph_core_next_part(), and also records how far the request is. */
+/* Like ph_core_next_part(), and also records the request's progress. The caller holds the lock. */
 static ph_error take_part(ph_stream* stream, ph_message** part) {
     ph_core* const core = stream->agent->core;
     struct queued taken;

@@ -19,8 +19,10 @@ struct binding_settings {
     binding_make_bytes* make_bytes;
     uint64_t token;                   /* identifies the binding in ph_binding_next_unattended() */
     uint64_t messages_max, bytes_max; /* limits for each account of the inbox */
-    uint64_t handlers_max;            /* 0: the application takes only messages that it can start */
-    double queue_timeout;             /* seconds; 0: none */
+    /* Limit on running handlers. 0: they are not counted, because the application takes only the
+     * messages that it can start. */
+    uint64_t handlers_max;
+    double queue_timeout; /* seconds; 0: none */
     uint32_t lease_ms;
     uint16_t port, mtu;
     bool wakes_for_messages;
@@ -29,7 +31,7 @@ struct binding_settings {
 enum { BINDING_TEXT_BYTES = 1024 };
 
 struct binding {
-    struct connection connection; /* first, so that the binding finds its counters */
+    struct connection connection; /* must be first: the binding reads `counters` at offset 0 */
     binding_make_bytes* make_bytes;
     char* failure;                /* buffer for the cause of PH_IDENTITY; NULL once opened */
     struct stored_list long_data; /* large messages that await ph_binding_long_data() */
@@ -43,25 +45,26 @@ enum binding_verb {
     VERB_REQUEST,
     VERB_STREAM,
     VERB_GATHER,
-    VERB_SEND, /* unacknowledged; has a ticket only if the message is large */
+    VERB_SEND, /* unacknowledged; gets a ticket only if the message is large */
     VERB_POST,
     VERB_SEND_AWAITED, /* acknowledged; exempt from backpressure, since its caller waits */
     /* The target is the key of a request. */
     VERB_REPLY,
     VERB_FAIL,
     VERB_RETURN,     /* see request_return(); the data are the capability */
-    VERB_REPLY_PART, /* the result is 1 if the caller's tenant is far behind */
+    VERB_REPLY_PART, /* the result is 1 if too many reply bytes wait for the caller's tenant */
     VERB_PARTS_ROOM, /* PH_PENDING: no room for a part; RECORD_JOB follows */
     VERB_WATCH,      /* PH_PENDING: not cancelled yet; RECORD_JOB follows a cancellation */
     /* Queries to the router. The target is a ph_address, or a ph_id for VERB_TENANT. */
     VERB_PROVIDERS,
     VERB_ALL_PROVIDERS,
     VERB_TENANT,
-    /* The target is the text of an offer. The result is the number of the change, or 0. */
+    /* The target is the text of an offer. The result is the change's sequence number (see
+     * RECORD_CHANGED), or 0 if the agent has no such offer to withdraw. */
     VERB_OFFER,
     VERB_WITHDRAW,
     VERB_DRAIN,
-    VERB_ALL_SENT, /* PH_PENDING: not yet; RECORD_ROOM follows */
+    VERB_ALL_SENT, /* PH_PENDING: messages are still in flight; RECORD_ROOM follows */
     VERB_SERVE_ID, /* messages to the agent's id now have a handler */
     VERB_LEAVE_ID,
     VERB_BEGIN_CLOSING,
@@ -87,14 +90,16 @@ enum binding_verb {
 enum {
     CALL_HAS_CONVERSATION = 1,
     CALL_WAITS_FOR_PROVIDER = 2,
-    CALL_HOLDS_UP = 4 /* see job_block() */
+    /* The handler's wait in VERB_PARTS_ROOM keeps the application from taking other messages. */
+    CALL_HOLDS_UP = 4
 };
 
-/* Flags for ph_binding_events(). The next bit above TAKE_MESSAGES takes messages from the second
- * inbox account, FOR_RECEIVE. */
+/* Flags for ph_binding_events(). TAKE_MESSAGES takes messages from the inbox account FOR_HANDLERS,
+ * and TAKE_MESSAGES << 1 takes them from FOR_RECEIVE. */
 enum { TAKE_EVENTS = 1, READ_SOCKET = 2, TAKE_MESSAGES = 4 };
 
-/* For ph_binding_hold(): the account FOR_HANDLERS, for a message whose handler has not started. */
+/* A value for `account` of ph_binding_hold(): charges FOR_HANDLERS for a message whose handler has
+ * not started, without counting a running handler. */
 enum { HOLD_QUEUED = ACCOUNTS };
 
 struct binding_call {
@@ -113,9 +118,9 @@ enum binding_kind {
     RECORD_MESSAGE,
     RECORD_ANSWER, /* result of the call with this ticket: a message or an error */
     RECORD_DONE,   /* the call with this ticket has ended without a message */
-    RECORD_PARTS,  /* ph_binding_next_result() has news for the ticket */
+    RECORD_PARTS,  /* call ph_binding_next_result() for this ticket */
     RECORD_STATE, /* `flags` is the ph_state; after PH_INVALID the ticket is getaddrinfo()'s code */
-    RECORD_CHANGED, /* the router has responded to the changes up to the number in the ticket */
+    RECORD_CHANGED, /* the router has responded to all offer changes up to number `ticket` */
     RECORD_NOTICE,  /* as for ph_identity.notify */
     RECORD_MISSED,  /* `ticket` is the number of missed pub/sub messages */
     RECORD_JOB,
@@ -132,8 +137,8 @@ enum {
 };
 
 /* A message priority has two bits: 0 normal, 1 low, 2 high, 3 critical. They are shifted by this
- * amount in the flags of a record or a call. Instead of the call, its ph_address may have them at
- * PRIORITY_SHIFT. */
+ * amount in the flags of a record or a call. A call may instead carry them in its target's
+ * ph_address.addressing, at PRIORITY_SHIFT. */
 enum { BINDING_PRIORITY_SHIFT = 5 };
 
 /* A batch has this head, then the bytes that its records point to, then the records. */
@@ -144,14 +149,14 @@ struct binding_batch {
 
 struct binding_record {
     uint64_t ticket;
-    double remaining; /* seconds for which the caller of a request waits */
+    double remaining; /* seconds until the request's caller gives up; may be INFINITY */
     /* Byte offsets in the batch; 0: absent. */
     uint32_t name;       /* the capability's name, NUL-terminated */
     uint32_t start, end; /* bounds of the data, or of an error's text */
     uint32_t extra;
     uint16_t error;
     uint8_t kind, flags, unused[4];
-    uint8_t key[32]; /* the sender, and in network order the conversation and the message id */
+    uint8_t key[32]; /* the sender's id, then conversation and message id in network byte order */
 };
 
 /* Rarely needed fields, at offset binding_record.extra. The message's headers follow. */
@@ -178,8 +183,8 @@ static inline struct key read_key(const uint8_t* at) {
 
 /* --- binding_life.c --- */
 
-/* Checks the files, makes the key, and replaces a nil id. `libraries`: see libcrypto_choose().
- * Returns the number of keys, 1 or 0; or -1, and `text` has the cause. */
+/* Checks the files, loads or creates the key, and replaces a nil id. `libraries`: empty, or as for
+ * libcrypto_choose(). Returns 1 if there is a key, 0 if not, or -1 with the cause in `text`. */
 int ph_binding_identify(const char* libraries,
                         const char* key_file,
                         const char* secret_file,
@@ -201,7 +206,7 @@ uint64_t ph_binding_next_unattended(void);
 /* Builds an address. `strategy` is a ph_strategy, -1 for pub/sub, or -2 if `text` points to a
  * ph_id. Returns whether the address is valid. */
 int ph_binding_address(const char* text, int strategy, ph_address* address);
-/* The length of the name or pattern with which the text begins. 0: it is no offer. */
+/* Returns the length of the name or pattern at the start of an offer; 0 if it is invalid. */
 int ph_binding_offer_name(const char* text);
 int ph_binding_matches(const char* pattern, const char* name);
 uint64_t ph_binding_conversation(const ph_id* secret, const char* name, size_t bytes);
@@ -214,11 +219,13 @@ int64_t ph_binding_call(struct binding* binding,
                         const struct binding_call* call,
                         const void* target,
                         const void* data);
-/* VERB_SEND without options, for the messages that need no ticket. Returns 1 if it has taken the
- * message, and 2 if counters.held is also 1. 0: the caller must use ph_binding_call(). */
+/* Fast path of VERB_SEND, for messages without options that need no ticket. Returns 1 if the
+ * message was accepted, or 2 if it was accepted and counters.held is 1. Returns 0 if the caller
+ * must use ph_binding_call() instead. */
 int ph_binding_send(struct binding* binding, const ph_address* to, const void* data, int bytes);
-/* Keeps a message charged to its sender's quota after its batch is done; negative `bytes` release
- * it. In the account FOR_HANDLERS it also counts as a running handler. */
+/* Keeps a message charged to its sender's quota after the application has finished the message's
+ * batch. A negative `bytes` releases the charge. In the account FOR_HANDLERS the message also
+ * counts as a running handler. */
 void ph_binding_hold(struct binding* binding, const uint8_t* key_bytes, int account, int bytes);
 int ph_binding_is_cancelled(struct binding* binding, const uint8_t* key);
 
@@ -226,9 +233,9 @@ int ph_binding_is_cancelled(struct binding* binding, const uint8_t* key);
 
 /* Returns the next batch of events, which is empty if there are none. */
 void* ph_binding_events(struct binding* binding, int what);
-/* A batch of one record, for a stream or a gather call: RECORD_ANSWER; RECORD_PARTS if nothing has
- * come; RECORD_DONE at the end. Like an error, RECORD_PARTS has the capability, and the provider in
- * its key. */
+/* Returns a batch with the next record of a stream or a gather call: RECORD_ANSWER, RECORD_DONE at
+ * the end, or RECORD_PARTS if nothing new has arrived. RECORD_PARTS and errors have the capability
+ * in `name`, and the provider in `key`. */
 void* ph_binding_next_result(struct binding* binding, uint64_t ticket);
 void* ph_binding_long_data(struct binding* binding, uint64_t number);
 
@@ -238,7 +245,7 @@ static inline uint64_t microseconds(double seconds) {
     return seconds >= 1e12 ? NEVER : seconds > 0 ? (uint64_t)(seconds * 1e6) : 0;
 }
 
-/* For ph_core_set_queue_timeout(). No positive time is rounded to "no limit". */
+/* Converts seconds for ph_core_set_queue_timeout(). A positive time never becomes 0 (no limit). */
 static inline uint64_t queue_timeout_of(double seconds) {
     return seconds > 0 ? max_u64(microseconds(seconds), 1) : 0;
 }

@@ -129,7 +129,7 @@ static int64_t change(ph_core* core, const struct arguments* given) {
         : given->verb == VERB_HAND_OVER ? ph_core_hand_over(core, given->now)
                                         : ph_core_drain(core, given->now);
     if (error == PH_UNKNOWN_CAPABILITY) {
-        return 0; /* a router has refused the offer */
+        return 0; /* nothing to withdraw: a router has refused the offer */
     }
     return error != PH_OK ? result_of(error) : (int64_t)core->offers.changes.made;
 }

@@ -2,7 +2,7 @@
 /* The events of the core, as batches of records for a binding. */
 #include <math.h>
 #include <stdlib.h>
-#ifndef __wasm__ /* JavaScript looks names up, and keeps the errors */
+#ifndef __wasm__ /* in WebAssembly, JavaScript resolves host names and keeps the errors */
 #include <netdb.h>
 #endif
 
@@ -233,8 +233,9 @@ static void* end_batch(struct event_batch* batch, bool has_more) {
     return made;
 }
 
-/* A request in a batch can no longer move, so a thread pool gets only as many as it can start.
- * Only a queue that moves fast needs the throughput of larger batches. */
+/* Returns how many messages to take for one batch. A request in a batch can no longer move to
+ * another provider, so a thread pool gets only as many as it can start. Only a queue that empties
+ * quickly needs the throughput of larger batches. */
 static size_t messages_max(const ph_core* core) {
     const size_t threads = core->slots.count, running = core->quotas.sums.held[HANDLERS];
     if (threads <= 1 || core->backlog.jobs == 0 || core->backlog.moves_fast || core->closing) {

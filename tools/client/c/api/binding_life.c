@@ -9,7 +9,8 @@
 #include "host/credentials.h"
 #include "host/libcrypto.h"
 
-enum { POSTS_MAX = 100000 }; /* limit on unawaited pending receipts: see has_room_for() */
+/* Limit on messages in flight whose delivery result no call is waiting for; see has_room_for(). */
+enum { POSTS_MAX = 100000 };
 
 static void keep_text(void* text, ph_error what, const char* cause) {
     (void)what;
@@ -90,7 +91,7 @@ void ph_binding_open(const struct binding_settings* settings,
 struct binding* ph_binding_delete(struct binding* binding) {
     static struct binding deleted = {.connection.transport.forked = true};
     if (binding->connection.transport.forked) {
-        return binding; /* free nothing: the parent may have been changing it */
+        return binding; /* another thread may have been changing it during fork(), so do not free */
     }
     deleted.make_bytes = binding->make_bytes;
     process_buffers_hold();

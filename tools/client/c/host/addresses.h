@@ -7,8 +7,9 @@
 
 #include "protocol/registration/router_list.h"
 
-/* The bytes of a router_address: an IPv6 address, a port, the number of a gate and a scope. An
- * IPv4 address is mapped, so a router has the same bytes on sockets of both families. */
+/* Byte offsets in a router_address, which holds an IPv6 address, a port, a gate number (see
+ * gates_mark()) and an IPv6 scope id. IPv4 addresses are stored IPv4-mapped, so a router has the
+ * same bytes on sockets of both families. */
 enum { ADDRESS_V4_AT = 12, ADDRESS_PORT_AT = 16, ADDRESS_GATE_AT = 18, ADDRESS_SCOPE_AT = 20 };
 
 struct socket_address {

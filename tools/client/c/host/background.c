@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The background thread checks all sockets once per round (kRound), so idle agents cost little. It
- * runs the timers of a busy agent to the millisecond. It polls an agent's socket only after finding
- * datagrams that the application left unread, so it seldom takes one that the application
- * awaits. */
+/* The background thread checks all sockets once per round (kRound), so idle agents cost little. A
+ * "visit" reads one connection's socket and runs its timers; a busy agent's timers run to the
+ * millisecond. Between rounds, the thread polls a socket only after finding datagrams that the
+ * application left unread, so it seldom takes a datagram that the application is waiting for. */
 #include "host/background.h"
 
 #include <errno.h>
@@ -13,9 +13,10 @@ enum { READS_MAX = 8 /* per visit */, FEW_CALLS = 256 };
 
 static const uint64_t kRound = 50 * MS;
 static const uint64_t kTick = 1 * MS; /* the precision of poll() */
-static const uint64_t kLook = 4 * MS; /* recheck after traffic: does the application still read? */
-/* After output was delayed, the thread visits every kTick for this long, so that calls need not
- * wake it. */
+/* Delay of the visit that checks, after traffic, whether the application still reads the socket. */
+static const uint64_t kLook = 4 * MS;
+/* After output was delayed, the background thread visits the connection every kTick for this long,
+ * so that the application's calls need not wake the thread. */
 static const uint64_t kTicksFor = 5 * MS;
 /* The output of a call within this many microseconds of the previous one may be delayed. */
 static const uint64_t kCallsFollow = 50;
@@ -51,7 +52,7 @@ static bool has_events(const struct connection* connection, bool messages_count)
     return core->events.first != NULL || (messages_count && connection->has_news);
 }
 
-/* Schedules the background thread's next visit, and wakes it if it would be late. */
+/* Schedules the background thread's next visit, and wakes the thread if it would sleep past it. */
 static void plan_visit(struct connection* connection, uint64_t now) {
     const ph_core* const core = connection->core;
     const bool sleeps = connection->sleepers != 0;
@@ -125,7 +126,8 @@ static void work(struct connection* connection, bool has_read, uint64_t now) {
 
 void connection_called(struct connection* connection, bool is_awaited, uint64_t now) {
     connection->calls = now < connection->traffic_at + kTicksFor ? connection->calls + 1 : 0;
-    /* Delay unawaited messages only after FEW_CALLS: an application may exit right after a few. */
+    /* Delay a message that nobody waits for only after FEW_CALLS calls in a row, because an
+     * application may exit right after sending a few. */
     const bool follows =
         now < connection->called_at + kCallsFollow && (is_awaited || connection->calls > FEW_CALLS);
     connection->called_at = connection->traffic_at = now;
@@ -341,8 +343,8 @@ static uint64_t visit_due(struct watch_list* list, uint64_t now) {
     return next;
 }
 
-/* Returns the earliest visit_at. A visit that was scheduled while the thread was busy with other
- * connections has not woken it, so it checks again before sleeping. */
+/* Returns the earliest visit_at of all connections. Scheduling a visit does not wake the background
+ * thread while it is busy, so the thread calls this before it sleeps. */
 static uint64_t first_visit(void) {
     uint64_t first = NEVER;
     for (struct link* at = process.all.next; at != &process.all; at = at->next) {
@@ -479,7 +481,7 @@ int connection_watch_unattended(bool watches) {
     lock_process();
     wakeup_close(&process.news);
     if (watches && wakeup_open(&process.news)) {
-        wakeup_set(&process.news); /* a connection may be waiting already */
+        wakeup_set(&process.news); /* process.unattended may already list a connection */
     }
     const int descriptor = process.news.fd;
     unlock_process();

@@ -8,12 +8,15 @@
 
 /* Counters that the application accesses directly, without a call or the lock. */
 struct program_counters {
-    /* 1 while the account has a message; the library writes it. */
+    /* 1 while that inbox account has a message to take; the library writes it. */
     _Atomic uint64_t waiting[ACCOUNTS];
-    _Atomic uint64_t lent[ACCOUNTS]; /* the application writes 0 after a batch of messages */
+    /* 1 while the application has a batch of messages from that account. The application writes 0
+     * when it has finished the batch, which releases the messages' quota. */
+    _Atomic uint64_t lent[ACCOUNTS];
     /* Becomes 1 when datagrams are held back or events wait; 0 again when the events are taken. */
     _Atomic uint64_t held;
-    _Atomic uint64_t receivers; /* waiting receive calls; each is a free slot */
+    /* Number of receive calls that are waiting. Each counts as capacity for one more request. */
+    _Atomic uint64_t receivers;
 };
 
 struct connection {
@@ -25,10 +28,10 @@ struct connection {
     ph_core* core;
     struct transport transport;
     bool closed;
-    bool wants_room; /* EVENT_ROOM follows when messages may have left */
+    bool wants_room; /* a send found no room; queue EVENT_ROOM when there may be some */
     bool holds_back; /* output is being delayed so that more can join it */
     bool neglected;  /* the background thread found datagrams since the application last read */
-    bool has_news;   /* messages have begun to wait since the application last took the events */
+    bool has_news;   /* the inbox became non-empty since the application last took the events */
     uint64_t due_at, worked_at, called_at, read_at, traffic_at, held_at;
     uint64_t told_at; /* when the application last took the events, or was told of them */
     bool was_told;
@@ -56,7 +59,8 @@ void connection_delete(struct connection* connection);
 /* The next six functions need the connection's lock. */
 /* Tells the application whether messages wait. */
 void connection_note_messages(struct connection* connection);
-/* Reads the socket now and then during a backlog, so that new senders get their turns. */
+/* Reads the socket periodically while the application works through queued messages, so that
+ * messages from new senders join the round-robin. */
 void connection_catch_up(struct connection* connection, uint64_t now);
 /* Call it after each application call into the core. Sends the output, but delays it if calls
  * follow each other closely, so that it leaves together. */
@@ -71,8 +75,9 @@ void connection_attended(struct connection* connection);
 /* Flushes, and serves the socket until there are events. False: a signal or the timeout has ended
  * the wait. Call it without the lock. */
 bool connection_wait(struct connection* connection, uint64_t timeout);
-/* Opens or closes the process's descriptor that becomes readable when connection_next_unattended()
- * has a token, or the last connection closes. Returns it, or -1 with errno. */
+/* Opens (if `watches`) or closes a process-wide descriptor. It becomes readable when
+ * connection_next_unattended() has a token, or when the last connection closes. Returns the
+ * descriptor; -1 after closing it, or with errno set on failure. */
 int connection_watch_unattended(bool watches);
 /* The token of a connection whose events the application has not taken. 0: there is none. */
 uint64_t connection_next_unattended(void);

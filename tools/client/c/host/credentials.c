@@ -61,7 +61,8 @@ bool credentials_open(const ph_identity* identity, ph_id* id, ph_key* key, bool*
                       ph_key_open(identity, key))) {
         return false;
     }
-    /* An application may keep its id for a later run, when a key in memory is gone. */
+    /* Do not derive the id from a key that exists only in memory: the application may reuse the id
+     * in a later run, when that key is gone. */
     const bool wants_random_id = is_nil_id(id) && identity->key_file == NULL;
     const struct identity with_key = {.host = {.crypto = *libcrypto_table(),
                                                .key = *has_key && !wants_random_id ? key : NULL,

@@ -58,8 +58,9 @@ void gate_tls_release(void) {
  * frees it. Returns NULL on failure. */
 static void* context_for(const char* file) {
     const struct file_mark mark = mark_of(file);
-    /* Where file times are coarse, another change could leave the mark as it is. This check needs
-     * the file system's clock to agree with ours; the nanoseconds in the mark do not. */
+    /* Cache the context only if the file is over a second old: with coarse timestamps, another
+     * change could leave `mark` the same. This test assumes that the file system's clock agrees
+     * with ours; comparing the nanoseconds in `mark` works without that. */
     const bool is_settled = (uint64_t)time(NULL) - mark.changed_at > 1;
     lock_lists();
     void* context = memcmp(&mark, &last_mark, sizeof mark) == 0 ? last_context : NULL;

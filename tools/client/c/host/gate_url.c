@@ -84,7 +84,8 @@ static bool read_files(struct gate_url* url, char* text) {
 
 /* --- proxies --- */
 
-/* As in curl, the name in lower case comes first. Empty: neither is set. */
+/* Returns an environment variable, or "" if neither name is set. As in curl, the lower-case name
+ * takes precedence. */
 static const char* variable(const char* lower, const char* upper) {
     const char* value = system_getenv(lower);
     value = value != NULL && *value != 0 ? value : system_getenv(upper);

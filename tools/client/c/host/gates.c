@@ -59,8 +59,8 @@ void gates_mark(const struct gates* gates, unsigned name, struct router_address*
     }
 }
 
-/* Closes the connection. Removes the socket from the set explicitly, since a forked child that
- * holds it until exec() would keep it there. */
+/* Closes the connection. Removes the socket from the epoll set explicitly: close() would not do so
+ * while a forked child still holds a copy of the descriptor. */
 static void hang_up(struct gates* gates, struct gate* gate) {
     struct websocket* const socket = &gate->dial.socket;
     if (gate->dial.step == DIAL_OPEN) {

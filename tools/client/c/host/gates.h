@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The connections of a transport to the gates in its list. One descriptor stands for all of them,
- * and for the transport's UDP socket. It stays the same when they change. */
+/* A transport's connections to the gates in its router list. One descriptor (an epoll set) covers
+ * all of them and the transport's UDP socket, and stays the same as connections open and close. */
 #pragma once
 
 #include "host/gate_dial.h"
@@ -27,8 +27,8 @@ struct gates {
     uint64_t frames, malformed;
 };
 
-/* Creates the gates, and points their names in `list` at their hosts or proxies. `*made` is NULL if
- * the list has no gate. False: see errno. */
+/* Creates the gates, and replaces each gate URL in `list` with the host to connect to: the gate or
+ * its proxy. `*made` is NULL if the list has no gate. Returns false and sets errno on failure. */
 bool gates_open(struct gates** made, struct router_list* list, ph_core* core);
 /* Closes each connection gracefully, as far as that is possible without blocking. */
 void gates_close(struct gates* gates);
@@ -37,8 +37,8 @@ void gates_abandon(struct gates* gates);
 /* Adds the transport's UDP socket to the set. Returns false and sets errno on failure. */
 bool gates_watch_udp(struct gates* gates, int fd);
 
-/* The same host and port may serve several gates, and a router. So the address of a gate also has
- * the number of its name. */
+/* If entry `name` of the router list is a gate, stores `name` + 1 in `address`. This tells apart
+ * several gates, and a router, at the same host and port. */
 void gates_mark(const struct gates* gates, unsigned name, struct router_address* address);
 
 static inline bool is_gate(const struct router_address* address) {

@@ -130,8 +130,8 @@ size_t secret_file_read(const char* path, char secret[PH_SECRET_MAX], char cause
 
 /* --- keys --- */
 
-/* Creates a file atomically. If several processes create it at once, the first text stays. Returns
- * 0 or an errno. */
+/* Creates a file atomically. If several processes create it at once, the first one's content is
+ * kept. Returns 0 or an errno. */
 static int create_file(const char* path, const char* text, size_t bytes) {
     const char* const slash = strrchr(path, '/');
     const int folder = slash != NULL ? (int)(slash + 1 - path) : 0;

@@ -6,13 +6,13 @@
 
 enum { PEM_BYTES_MAX = 256 };
 
-/* Loads libcrypto by one of its usual names. Only the first call of a process, of this function or
- * the next, tries that. False: there is no libcrypto. */
+/* Loads libcrypto by one of its usual names. Only a process's first call of this function or
+ * libcrypto_choose() attempts the load. Returns false if libcrypto is not available. */
 bool libcrypto_load(void);
 /* Like libcrypto_load(), with a colon-separated list of file names. The first usable one wins. */
 void libcrypto_choose(const char* names);
-/* Returns the ph_crypto functions without a context, which `siphash` needs. Without libcrypto, only
- * `random` is set. */
+/* Returns the ph_crypto functions. `context` is NULL; the caller must set it before using
+ * `siphash`. Without libcrypto, only `random` is set. */
 const ph_crypto* libcrypto_table(void);
 
 /* The functions below need a loaded libcrypto. */

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Decides whether padding is cheaper than more GSO batches (routing/wire-format.md). It is if the
- * router is nearby and the link is not congested, or if the link is very fast. Only a sender that
- * pads can reach such a rate, so a busy one tries it twice a second. */
+/* Decides whether padding datagrams to equal length is cheaper than sending more GSO batches
+ * (routing/wire-format.md). Padding is cheaper if the router is nearby and the link is not
+ * congested, or if the link is very fast. A sender reaches such a rate only with padding, so a busy
+ * sender tries padding twice a second. */
 #pragma once
 
 #include <stdbool.h>

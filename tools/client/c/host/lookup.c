@@ -86,7 +86,7 @@ static void* look_up(void* argument) {
     return NULL;
 }
 
-/* The child has none of the threads, so its agents must not wait for them. */
+/* A forked child has no lookup threads, so its agents must not wait for running lookups. */
 void lookups_forked(void) {
     for (struct lookup* lookup = lookups; lookup != NULL; lookup = lookup->next) {
         lookup->result.error = lookup->running ? EAI_AGAIN : lookup->result.error;

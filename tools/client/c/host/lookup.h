@@ -16,14 +16,14 @@ struct lookup_result {
 struct lookup_user {
     struct link link; /* node in lookup->waiting while the lookup runs */
     struct lookup* lookup;
-    const struct poller* poller; /* may be NULL; the lookup's thread wakes it at its end */
+    const struct poller* poller; /* woken when the lookup ends; may be NULL */
     int error;                   /* getaddrinfo() code of the last failed lookup */
 };
 
 /* Parses a host that is a numeric address. Never blocks. */
 struct lookup_result lookup_numeric(const struct router_name* name);
-/* Joins a lookup of the name that is running, or with `recent` one that has just ended. Else it
- * begins one. False: no memory or no thread. */
+/* Joins a running lookup of the name or, if `recent` is set, a lookup that has just ended.
+ * Otherwise starts a new lookup. Returns false if there is no memory or no thread for it. */
 bool lookup_begin(struct lookup_user* user, const struct router_name* name, bool recent);
 /* Copies the result and leaves the lookup. Returns false if the lookup is still running. */
 bool lookup_take(struct lookup_user* user, struct lookup_result* result);

@@ -47,7 +47,7 @@ struct gso_batch_control {
 int system_socket(int family, int buffer_bytes);
 /* Returns the MTU of a connected socket's route, or 0 if unknown. */
 unsigned system_mtu(int fd, int family);
-/* Bytes that wait in the socket for the link. 0: none, or not known. */
+/* Returns the bytes in the socket's send queue; 0 if it is empty or the size is unknown. */
 size_t system_unsent(int fd);
 /* Makes `fd` a descriptor of the socket `other`. */
 bool system_replace_socket(int fd, int other);
@@ -75,7 +75,7 @@ int system_set_open(void);
 /* Changes the poll() events that the set watches on `fd` from `before` to `events`; 0 is none.
  * False: see errno. */
 bool system_set_change(int set, int fd, short before, short events, void* owner);
-/* Returns the number of owners that are ready, at most 8. It does not wait. */
+/* Stores the `owner` of each ready descriptor, and returns their count (at most 8). Never waits. */
 unsigned system_set_ready(int set, void* owners[8]);
 #else
 #define system_tcp_socket(family) (-1)
@@ -100,12 +100,13 @@ void wakeup_close(struct wakeup* wakeup);
 void wakeup_set(const struct wakeup* wakeup);
 void wakeup_clear(const struct wakeup* wakeup);
 
-/* Two sockets and an alarm, for which one thread waits while other threads change them. All of them
- * hold the lock that poller_wait() gives up. On Linux a change does not wake the thread. */
+/* Two sockets and an alarm. One thread waits for them in poller_wait(), while other threads may
+ * change them. Every thread must hold the lock that poller_wait() releases during its wait. On
+ * Linux a change does not wake the waiting thread. */
 struct poller {
     struct pollfd socket[2];
     uint64_t alarm_at;    /* on the clock of now_us(); UINT64_MAX: no alarm */
-    struct wakeup reader; /* wakes a caller that waits in system_wait() instead */
+    struct wakeup reader; /* wakes an application thread that polls the socket in system_wait() */
 #if SYSTEM_LINUX
     int set, timer;
 #else
@@ -126,8 +127,9 @@ void poller_change(struct poller* poller, unsigned index, short events);
 void poller_set_alarm(struct poller* poller, uint64_t at);
 /* Ends poller_wait(). It needs no lock. */
 void poller_wake(const struct poller* poller);
-/* Gives up the lock until something has happened; it may return early. Without a lock, which needs
- * SYSTEM_HAS_POLLER_FD, it does not wait. Returns a bit for each socket that is worth a read. */
+/* Releases `lock` and waits for a socket, the alarm or poller_wake(); may return early. If `lock`
+ * is NULL, which requires SYSTEM_HAS_POLLER_FD, it does not wait. Returns a mask in which bit i
+ * means that socket i should be read. */
 unsigned poller_wait(struct poller* poller, pthread_mutex_t* lock);
 
 /* Readable when poller_wait() has something to tell. -1 without SYSTEM_HAS_POLLER_FD. */
@@ -157,7 +159,8 @@ bool system_can_wait_for(int fd);
 int system_wait(struct system_wait* wait, const sigset_t* mask);
 
 /* Lets one thread sleep until another one wakes it. A signal ends the sleep unless its handler has
- * SA_RESTART. Condition variables ignore signals, and timed waits ignore that flag. */
+ * SA_RESTART. A condition variable would ignore signals, and a timed wait would ignore
+ * SA_RESTART. */
 struct semaphore {
 #if SYSTEM_LINUX
     sem_t count;

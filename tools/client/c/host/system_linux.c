@@ -152,7 +152,8 @@ static bool control(
     return epoll_ctl(poller->set, change, fd, &(struct epoll_event){events, {.u32 = bit}}) == 0;
 }
 
-/* The reader's descriptor serves poller_wake() too: the set reports each write to it once. */
+/* poller_wake() reuses the `reader` wakeup. It is edge-triggered in the epoll set, so each write is
+ * reported once. */
 bool poller_open(struct poller* poller) {
     *poller = (struct poller){.alarm_at = UINT64_MAX,
                               .set = epoll_create1(EPOLL_CLOEXEC),
@@ -199,7 +200,7 @@ unsigned poller_wait(struct poller* poller, pthread_mutex_t* lock) {
     if (lock != NULL) {
         pthread_mutex_unlock(lock);
     }
-    do { /* retry after SIGSTOP, to read what arrived before a timer declares it lost */
+    do { /* retry after SIGSTOP, so that input is read before a timer declares it lost */
         count = epoll_wait(poller->set, event, sizeof event / sizeof *event, lock != NULL ? -1 : 0);
     } while (count < 0 && errno == EINTR);
     if (lock != NULL) {

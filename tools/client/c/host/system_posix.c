@@ -228,8 +228,8 @@ void semaphore_post(struct semaphore* semaphore) {
     wakeup_set(&semaphore->pipe);
 }
 
-/* In a process that has no descriptor left, the thread looks again each millisecond, and signals do
- * not end its wait. */
+/* If the pipe could not be opened for lack of descriptors, this returns after 1 ms so that the
+ * caller checks again, and signals do not end the wait. */
 bool semaphore_wait(struct semaphore* semaphore) {
     static _Thread_local char byte; /* see struct system_wait */
     if (semaphore->pipe.fd < 0) {

@@ -12,8 +12,8 @@
 
 enum { IPV4_SAVES = 20 }; /* an IPv4 header is this many bytes shorter than an IPv6 header */
 
-/* Nothing wakes a transport without a poller. It looks for the result of a lookup after a quarter
- * of the time that has passed, within these limits. */
+/* A transport without a poller is not woken when a lookup ends. It polls for the result at
+ * intervals of a quarter of the lookup's age, within these limits. */
 static const uint64_t kLookupPollMin = 1 * MS, kLookupPollMax = 100 * MS;
 static const uint64_t kFullSocket = 1 * MS; /* delay before retrying a full socket */
 
@@ -211,8 +211,8 @@ static void close_descriptors(struct transport* transport) {
     transport->channel[1].fd = -1;
 }
 
-/* A child that kept the sockets would hide the parent's death: the router learns of it from "port
- * unreachable". */
+/* Closes all transports' sockets in a forked child. Open copies would hide the parent's death,
+ * which the router detects by ICMP "port unreachable". */
 static void close_in_child(void) {
     for (struct link* at; (at = list_take(&open_transports)) != NULL;) {
         struct transport* const transport = CONTAINER_OF(at, struct transport, in_process);
@@ -297,7 +297,7 @@ bool transport_open_with_core(struct transport* transport,
                               const ph_identity* identity,
                               const ph_key* key,
                               bool with_poller) {
-    /* Router count set later. */
+    /* The core starts with one router; the real count is set once the names are resolved. */
     ph_core* const core = core_open(options, identity, key, 1, now_us());
     if (core == NULL) {
         errno = EINVAL;
@@ -324,8 +324,8 @@ void transport_close_with_core(struct transport* transport) {
 
 /* --- work --- */
 
-/* Runs the first lookups, and starts the registration when they allow. Returns when to call
- * again. */
+/* Runs the first lookups, and starts the registration once their results allow it. Returns when to
+ * call again. */
 static uint64_t start(struct transport* transport, uint64_t now) {
     const uint64_t poll_at = transport->lookups != NULL ? run_lookups(transport, now) : NEVER;
     const uint64_t start_at = router_list_start(&transport->routers, transport->core, now);
@@ -353,7 +353,8 @@ uint64_t transport_work(struct transport* transport, uint64_t now) {
         }
         transport_send(transport, now);
     }
-    if (transport->lookups != NULL) { /* after the channels have followed the core's indexes */
+    /* This must follow transport_send(), which resolves the core's router indexes to addresses. */
+    if (transport->lookups != NULL) {
         due = min_u64(due, run_lookups(transport, now));
     }
     if (core->out.blocked && !(transport->connected && transport->awaits_room) &&

@@ -22,13 +22,13 @@ struct channel {
 
 /* A transport with a poller has two connected sockets, so the kernel looks up the route once and
  * not for each datagram. One is for the router that has the registration, and one for the next
- * router. Both are read, so messages that the old router still forwards arrive. With gates in the
- * list it has one UDP socket at most, and its poller watches their set. */
+ * router. Both are read, so messages that the old router still forwards arrive. If the router list
+ * has gates, there is at most one UDP socket, and the poller watches the gates' epoll set. */
 struct transport {
     ph_core* core;
     bool has_poller;
     bool connected; /* uses connected sockets: there is a poller, and no gates */
-    bool forked;    /* this is the copy in a child: it has no descriptors, and locks may be held */
+    bool forked;    /* this is a forked child's copy: no descriptors, and locks may be stuck */
     struct poller poller;
     struct link in_process;
     struct router_list routers;
@@ -36,11 +36,13 @@ struct transport {
     struct lookup_user* lookups; /* one for each name; NULL if all are numeric */
     int lookup_error;            /* getaddrinfo() code of the last name without an address */
     struct channel channel[2];
-    unsigned joined;        /* index of the channel that carries messages */
-    bool moving;            /* changing routers: the other channel carries the registers */
-    unsigned moves, joins;  /* the registration's counters, as last seen */
-    unsigned moves_on_port; /* unconnected socket: moves from this port, except router checks */
-    int previous_port;      /* a socket that holds the port of an earlier registration; -1: none */
+    unsigned joined;       /* index of the channel that carries messages */
+    bool moving;           /* changing routers: the other channel carries the register frames */
+    unsigned moves, joins; /* last seen values of registration.moves and registration.joins */
+    /* Unconnected socket only: router changes since the last join or change of source port. Trying
+     * another router while still registered (registration.is_checking) does not count. */
+    unsigned moves_on_port;
+    int previous_port; /* a socket that holds the port of an earlier registration; -1: none */
     uint64_t previous_until;
     bool mtu_is_stale;
     struct gso_state gso; /* GSO state of the path to the current router */
@@ -96,8 +98,9 @@ static inline uint64_t transport_read(struct transport* transport) {
     return transport_read_channel(transport, transport->joined);
 }
 
-/* The process keeps buffers for reuse until its last user has left. An open transport is a user. A
- * caller that frees messages or a core after transport_close() should be one, too. */
+/* The process caches buffers for reuse between these calls, which are counted. Each open transport
+ * holds the cache. Code that frees messages or a core after transport_close() should hold it
+ * too. */
 void process_buffers_hold(void);
 void process_buffers_release(void);
 

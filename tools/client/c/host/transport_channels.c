@@ -12,19 +12,20 @@ enum { IPV4_UDP = 28, IPV6_UDP = 48 }; /* bytes of the IP and UDP headers */
 
 enum { JUMBO_MTU = 9000 };
 
-static const uint64_t kHoldPort = 30000 * MS; /* keep an old port for the default lease */
+static const uint64_t kHoldPort = 30000 * MS; /* as long as the default lease */
 
 int transport_socket(int family) {
     return system_socket(family, (int)setting("POSTHASTE_SOCKET_BUFFER", 1, SOCKET_BYTES));
 }
 
-/* A router that has not learnt of the move would take "port unreachable" for the agent's end. So an
- * unread socket keeps the old port bound for kHoldPort. */
+/* Keeps the old source port bound for kHoldPort, with a socket that is never read. Otherwise a
+ * router that has not learnt of the move would get "port unreachable" and consider the agent
+ * dead. */
 static void hold_port(struct transport* transport, const struct socket_address* own, uint64_t now) {
     close_fd(&transport->previous_port);
     const int fd = transport->previous_port = system_socket(own->any.sa_family, 1);
     transport->previous_until = now + kHoldPort;
-    /* Without pollers, this would double the descriptors of a process with many agents. */
+    /* Skip this if descriptors are scarce: it doubles those of an agent with only one socket. */
     const bool is_scarce = !transport->connected && fd >= sysconf(_SC_OPEN_MAX) / 2;
     if (fd >= 0 && (is_scarce || bind(fd, &own->any, own->bytes) != 0)) {
         close_fd(&transport->previous_port);
@@ -32,8 +33,8 @@ static void hold_port(struct transport* transport, const struct socket_address* 
 }
 
 /* Switches to a new source port, because NAT and load balancers pin a flow to its router, even a
- * dead one. Linux gives up a port of its own choice when a socket is disconnected
- * (__udp_disconnect()), and takes another with the next use. */
+ * dead one. Disconnecting a socket makes Linux release its ephemeral port (__udp_disconnect()), and
+ * bind a new port on the next use. */
 static void change_port(struct transport* transport, struct channel* channel, uint64_t now) {
     const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
     struct socket_address own = {.bytes = sizeof own.v6};

@@ -8,8 +8,9 @@
 #include "host/transport.h"
 
 enum {
-    SLOTS = 32,          /* datagrams or GSO batches per system call */
-    GSO_BATCH_SLOTS = 4, /* slots used for large GSO batches; more would not fit the CPU cache */
+    SLOTS = 32, /* datagrams or GSO batches per system call */
+    /* Receive buffers (slots) used for large GSO batches; more would not fit the CPU cache. */
+    GSO_BATCH_SLOTS = 4,
     SLOT_BYTES = (64 << 10) + 192, /* the excess spreads the slots over the sets of the cache */
     SPARE_BUFFERS = 8,
 };
@@ -221,7 +222,8 @@ uint64_t transport_read_channel(struct transport* transport, unsigned index) {
     const int fd = transport->channel[index].fd;
     struct buffer* const buffer = buffer_take();
     if (buffer == NULL) {
-        transport->drained = recv(fd, &(char){0}, 1, 0) < 0; /* drop it, or the reader spins */
+        /* No buffer: drop a datagram, or poll() spins. */
+        transport->drained = recv(fd, &(char){0}, 1, 0) < 0;
         return now_us();
     }
     const bool reads_socket = transport->gates == NULL || read_gates(transport, buffer);

@@ -7,7 +7,9 @@
 #include "host/transport.h"
 
 enum {
-    TX_BURST_BYTES = 8 * GSO_BATCH_BYTES, /* limited, since unsent frames are tagged again */
+    /* Limited, because frames that the socket does not take have their authentication tags computed
+     * again. */
+    TX_BURST_BYTES = 8 * GSO_BATCH_BYTES,
     /* Socket buffer bytes that the kernel charges for an Ethernet-sized datagram beyond its
      * data. */
     OVERHEAD_ALONE = 852,
@@ -177,7 +179,8 @@ static void send_output(struct transport* transport, uint64_t now) {
             gso_failed(&transport->gso, now);
             output_put_back(transport->core, burst.gso_batch[sent].first);
         } else if (sent < burst.count && !transport->moving) {
-            /* During a move the rest is dropped, so that registers do not wait behind it. */
+            /* During a change of routers this branch is skipped and the rest of the burst is
+             * dropped, so that register frames do not wait behind it. */
             transport->awaits_room = errno == EAGAIN && transport->gates == NULL;
             output_put_back(transport->core, burst.gso_batch[sent].first);
             out->blocked = true;
@@ -231,8 +234,8 @@ static void probe_for_gso(struct transport* transport, uint64_t now) {
     *out = waiting;
 }
 
-/* Moves new frames for the router ahead of the messages that wait for a full socket, so that the
- * registration lasts. A deregister stays behind them. */
+/* Moves new control frames ahead of the messages that wait for a full socket, so that the
+ * registration does not expire. A deregister stays behind the messages. */
 static void overtake_backlog(struct transport* transport) {
     const struct output* const out = &transport->core->out;
     uint8_t* front = out->bytes + out->taken;
@@ -284,7 +287,8 @@ void transport_send(struct transport* transport, uint64_t now) {
     }
     (has_gate ? send_to_gate : send_output)(transport, now);
     allow_cancel(before);
-    /* Unlike padding, fillers travel beyond the router, so a nearby router does not allow them. */
+    /* Padding inside frames (out.pads) travels beyond the router, unlike datagram padding. So it
+     * needs a fast link; a nearby router is not enough. */
     transport->core->out.pads = transport->gso.pass && now < transport->speed.pads_until;
     /* The kernel releases receive buffer space in steps of a quarter of the buffer. */
     const size_t each =

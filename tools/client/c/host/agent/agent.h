@@ -13,9 +13,11 @@ enum {
     FOLLOWS_US = 20,        /* a message sent this soon after the last one may be queued */
     FIRST_LINGER_US = 50,   /* longest wait in the send queue at the start of a burst */
     LINGER_US = 200,        /* longest wait of later queued messages, and of replies */
-    ALARM_NEAR_US = 100,    /* an unneeded alarm is postponed once it is this near */
+    ALARM_NEAR_US = 100,    /* an alarm that is set too early is postponed once it is this near */
     GRACE_US = 1000, /* the agent's thread ignores the socket this long after a caller read it */
-    READER_LATE_US = 50000, /* a reader this late is stuck, perhaps in a signal handler */
+    /* An application thread that reads the socket counts as stuck (perhaps in a signal handler) if
+     * it wakes this late. */
+    READER_LATE_US = 50000,
     SPIN_US = 60, /* longest busy-wait of a caller; only if its previous wait was shorter */
 };
 
@@ -36,8 +38,8 @@ struct waiter {
     uint64_t ticket;
     uint64_t deadline;
     bool ignores_signals;
-    /* The core has work pending. waiter_sleep() does it once the agent's thread cannot
-     * interfere. */
+    /* The core has work pending. waiter_sleep() runs that work after this thread has taken over the
+     * socket, if it can, so that the agent's thread does not interfere. */
     bool has_work;
     bool listed;  /* in agent->waiters: not woken yet */
     bool sleeps;  /* sleeps on `woken`, which is open only then */
@@ -53,7 +55,7 @@ struct waiter {
 struct send_queue {
     ph_address to;
     ph_flags flags;
-    uint64_t called_at; /* the end of the last call that found the queue empty or full */
+    uint64_t called_at; /* when the last send that found the queue empty or full returned */
     size_t used;
     uint8_t* bytes; /* each message as a uint32_t length and data; NULL until first used */
 };
@@ -68,14 +70,14 @@ struct polling {
     bool reader_sleeps;
     uint64_t reader_until;  /* when the reader wakes by itself */
     uint64_t last_wait;     /* duration of the previous reader's wait */
-    uint64_t spin, spin_at; /* longest busy-wait, and the earliest time for the next */
+    uint64_t spin, spin_at; /* longest busy-wait, and the earliest start of the next busy-wait */
     unsigned sleepers;      /* callers that sleep on a semaphore instead of reading */
     bool call_was_fast;     /* the last wait for a reply was under kSlowCall; initially false */
 };
 
 enum { STATES_MAX = 16 };
 
-/* The thread that calls the function of ph_on_state(), and the changes that wait for it. */
+/* The thread that calls the ph_on_state() callback, and the state changes queued for it. */
 struct observer {
     ph_state_changed* changed;
     void* context;
@@ -110,7 +112,8 @@ struct ph_agent {
     pthread_mutex_t queue_lock; /* taken before `lock` */
     struct send_queue queue;
     pthread_mutex_t lock; /* guards the core and the members below, except `taken` */
-    atomic_bool full;     /* senders must check for room: too much is in flight, or blocked */
+    /* Senders must check for room: too much is in flight, or the socket or a feed is full. */
+    atomic_bool full;
     atomic_bool ended;
     atomic_bool polled;       /* the application has called ph_fd() */
     atomic_bool ending;       /* only replies are still sent; set under `queue_lock` too */
@@ -155,13 +158,13 @@ enum { INTERRUPTING = 1, RESTARTING = 2 };
 /* Returns which kinds of signal handlers the process has (INTERRUPTING, RESTARTING). The result may
  * be 10 ms old. */
 unsigned signal_handlers(uint64_t now);
-/* Call it after a signal handler has run. Returns whether it may have been one without
- * SA_RESTART. */
+/* Call it after a signal handler has run. Returns whether that handler may lack SA_RESTART.
+ * `handlers_before` is the result of signal_handlers() before the wait. */
 bool signal_interrupts(unsigned handlers_before);
 
 /* --- alarm.c: with the lock --- */
-/* Tells the poller what the agent's thread is to wake for. An alarm that is too early does no harm.
- * It is put off only if it would ring before `horizon`. */
+/* Sets the alarm and the socket events that wake the agent's thread. An alarm that is too early
+ * does no harm, so it is postponed only if it would fire before the time `horizon`. */
 void alarm_set(ph_agent* agent, uint64_t horizon);
 /* Ensures that agent_work() runs no later than `at`. */
 void wake_at(ph_agent* agent, uint64_t at);
@@ -202,12 +205,13 @@ void agent_work_without_alarm(ph_agent* agent, uint64_t now);
 void agent_work(ph_agent* agent, uint64_t now);
 /* Asks receivers to ACK at once, because the application is waiting for all ACKs. */
 void hurry_acks(ph_agent* agent);
-/* Reads the socket in a call that does not wait, unless another thread needs its datagrams. Returns
- * the time. agent_work() must follow. */
+/* Reads the socket for a non-blocking call, unless another thread needs the datagrams. Returns the
+ * current time. agent_work() must follow. */
 uint64_t agent_read(ph_agent* agent);
 
 /* --- notifier.c --- */
-/* Returns a copy of the identity, which may be NULL, whose notices go through the notifier. */
+/* Returns a copy of `identity` whose notify callback is routed through the notifier. `identity` may
+ * be NULL. */
 ph_identity notifier_open(ph_agent* agent, const ph_identity* identity);
 /* Delivers all pending notices. Called with the lock, which it releases during each callback. */
 void notifier_flush(ph_agent* agent);
@@ -227,8 +231,9 @@ void queue_flush(ph_agent* agent);
 void send_held_back(ph_agent* agent);
 
 /* --- reader.c: with the lock --- */
-/* Does the work of the agent's thread until the waiter is woken, or until it had better sleep on
- * its semaphore. Gives up the lock meanwhile. False: a signal came first. */
+/* Reads the socket and runs the timers in place of the agent's thread. Returns when the waiter is
+ * woken, or should sleep on its semaphore instead. Releases the lock while it polls. Returns false
+ * if a signal interrupted the wait. */
 bool read_until_woken(struct waiter* waiter);
 
 /* --- waiting.c: with the lock --- */

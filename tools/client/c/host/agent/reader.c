@@ -5,9 +5,12 @@
 
 #include "host/agent/agent.h"
 
-enum { SPIN_PAUSE = 16 }; /* after a futile spin, spinning pauses for this many times as long */
+/* After a busy-wait in which nothing arrived, busy-waiting pauses for this multiple of its
+ * length. */
+enum { SPIN_PAUSE = 16 };
 
-/* The grace period spans this many waits, so a loop of requests seldom moves the alarm. */
+/* The grace period (see alarm.c) of an agent that expects only replies is this multiple of its last
+ * wait, so that a loop of requests seldom has to reset the alarm. */
 enum { GRACE_WAITS = 8 };
 
 static const uint64_t kSpinPauseMax = 1000 * MS;
@@ -18,7 +21,8 @@ static const uint64_t kLongGrace = 5 * MS;
 static const uint64_t kQuiet = 100 * MS;
 static const uint64_t kSlice = 20 * MS; /* interval for rechecking the signal handlers */
 
-enum { MANY_CALLERS = 32 }; /* above this many, slow callers yield to cut p99 latency */
+/* With more waiting callers than this, slow callers yield to cut p99 latency; see begin_call(). */
+enum { MANY_CALLERS = 32 };
 
 static const uint64_t kSlowCall = 10 * MS;
 static atomic_uint waiting_callers; /* threads of the process that read until a reply comes */
@@ -38,10 +42,11 @@ struct reader {
     bool yields;     /* call sched_yield() once before the first sleep */
 };
 
-/* A provider needs far more CPU time than each of its callers, but the scheduler gives all threads
- * equal shares. On an overloaded host it thus stays in the run queue, with its requests, while the
- * callers of other providers run again and again. A caller that yields takes its turn after it. A
- * yield can also lose a time slice to an unrelated process, so few or fast callers avoid it. */
+/* Decides whether this caller yields the CPU before it sleeps. A provider needs far more CPU time
+ * than each of its callers, but the scheduler gives all threads equal shares. On an overloaded host
+ * the provider thus waits in the run queue while the callers of other providers run repeatedly. A
+ * caller that yields lets the provider run first. A yield can also lose a time slice to an
+ * unrelated process, so callers do not yield if they are few or their calls are fast. */
 static void begin_call(struct reader* reader) {
     const ph_agent* const agent = reader->agent;
     const bool is_fast = agent->polling.call_was_fast && agent->core->deliveries.busy_timeout == 0;
@@ -102,8 +107,9 @@ static int spin(struct reader* reader, uint64_t time) {
     return count;
 }
 
-/* Polls without the lock; this is the only place where a reader can be cancelled. Spins for up to
- * `awake` first. Returns false if a signal interrupted the wait. */
+/* Polls for up to `time` without the lock, busy-waiting for the first `awake` microseconds. This is
+ * the only place where a reader can be cancelled. Returns false if a signal interrupted the
+ * wait. */
 static bool poll_unlocked(struct reader* reader, uint64_t time, uint64_t awake) {
     volatile bool signalled = false;
     pthread_mutex_unlock(&reader->agent->lock);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* What kinds of signal handlers the application has. A wait for descriptors ends at each signal
- * that is handled, also with SA_RESTART, and does not tell which one it was. So a thread that waits
- * there has to conclude it from the handlers. */
+/* Finds out which kinds of signal handlers the application has. A poll is interrupted by every
+ * handled signal, even with SA_RESTART, and does not report which signal it was. A polling thread
+ * therefore infers from the installed handlers whether its call should return. */
 #include <signal.h>
 
 #include "host/agent/agent.h"

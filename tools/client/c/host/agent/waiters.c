@@ -9,11 +9,12 @@ void waiter_add(ph_agent* agent, struct waiter* waiter) {
     waiter->listed = true;
     waiter->next = agent->waiters;
     agent->waiters = waiter;
-    if (waiter->topic == FOR_MESSAGE) { /* a waiting ph_receive() is a free slot */
+    if (waiter->topic == FOR_MESSAGE) { /* a waiting ph_receive() is capacity for one request */
         ++agent->core->slots.count;
         agent->core->slots.is_stalled = false;
     }
-    /* The alarm stays set when the waiter leaves, so a loop of calls seldom wakes the thread. */
+    /* The alarm stays set after the wait ends, so a loop of calls seldom wakes the agent's
+     * thread. */
     if (waiter->deadline < agent->alarm_at) {
         agent->alarm_at = waiter->deadline;
         wake_at(agent, waiter->deadline);

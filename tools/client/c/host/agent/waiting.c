@@ -5,7 +5,8 @@
 
 #include "host/agent/agent.h"
 
-/* The observer of states is in no hurry, and the thread that opens the agent waits only once. */
+/* Whether the waiter should read the socket itself. The ph_on_state() thread does not, as it needs
+ * no low latency. Neither does the thread that opens the agent, which waits only once. */
 static bool wants_datagrams(const struct waiter* waiter) {
     return waiter->topic != FOR_STATE && waiter->agent->state != PH_NEW;
 }

@@ -35,7 +35,7 @@ void websocket_free(struct websocket* socket) {
 
 /* --- the opening handshake --- */
 
-/* The last byte of the blank line becomes the NUL. */
+/* NUL-terminates the head in place, by overwriting the LF of its final blank line. */
 const char* websocket_read_head(struct websocket* socket) {
     if (socket->head == NULL && (socket->head = malloc(HTTP_HEAD_MAX)) == NULL) {
         tcp_end(&socket->tcp, STREAM_LOST, "out of memory");
@@ -89,7 +89,7 @@ void websocket_accept_of(const char key[WEBSOCKET_KEY_BYTES],
 
 /* --- what wslay calls --- */
 
-/* Joins the header of a WebSocket frame and its payload to full records of TLS. */
+/* Collects the header and payload of a WebSocket frame into full TLS records. */
 static ssize_t write_piece(const uint8_t* data, size_t bytes, int flags, void* context) {
     struct websocket* const socket = context;
     (void)flags;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Frames in a WebSocket (RFC 6455), for a client and for posthaste-gate. A binary message has whole
- * frames, one behind the other. It is read piece by piece, so a connection holds one frame at most.
- * A websocket must not be moved in memory. */
+/* Posthaste frames over a WebSocket (RFC 6455), for a client and for posthaste-gate. A binary
+ * message is a sequence of whole Posthaste frames. Messages are read incrementally, so a connection
+ * buffers at most one such frame. A websocket must not be moved in memory. */
 #pragma once
 
 #include "host/websocket/tcp_stream.h"
@@ -39,7 +39,7 @@ struct websocket {
     uint16_t peer_close_code; /* 0: the peer has sent no close frame */
     char* head;               /* the HTTP head, and any bytes that arrived after it */
     size_t head_bytes, head_taken;
-    bool is_dry; /* this round has no more bytes */
+    bool is_dry; /* the current round of reading (see tcp_begin_round()) has no more bytes */
     bool in_message;
     uint64_t payload_left; /* unread bytes of the current WebSocket frame */
     size_t message_bytes;
@@ -74,7 +74,8 @@ void websocket_begin(struct websocket* socket, bool is_client, bool needs_masks)
 /* --- messages --- */
 /* Callback for received whole frames. It may modify them, and may send. */
 typedef void websocket_callback(void* context, uint8_t* frames, size_t bytes);
-/* Reads all that this round has, and responds to pings and a close. */
+/* Reads the rest of the round (see tcp_begin_round()), passes whole frames to `take`, and responds
+ * to pings and a close. */
 void websocket_receive(struct websocket* socket,
                        uint8_t* buffer,
                        size_t size,
