@@ -88,8 +88,8 @@ POSTHASTE_AVX2_AES void CachedChoices::choose() noexcept {
     }
 }
 
-// A provider with the sender's fingerprint may be the sender itself. It counts as unavailable, so
-// that the stage decides.
+// A provider whose id has the same 32-bit fingerprint as the sender's id may be the sender itself.
+// That provider counts as unavailable, so that the `capability` stage makes the selection.
 bool CachedChoices::is_available(const ProviderRoute& route,
                                  const std::uint8_t* message) const noexcept {
     const auto& header = *reinterpret_cast<const routing::WireHeader*>(message);
@@ -121,7 +121,8 @@ POSTHASTE_AVX2_AES void CachedChoices::compare_loads() noexcept {
 }
 
 // Returns the lanes whose conversation may already have a provider, in the flow cache or from an
-// earlier lane of this burst. Sticky lanes are excluded: that strategy does not depend on it.
+// earlier lane of this burst. Sticky lanes are excluded: their selection does not depend on earlier
+// selections.
 POSTHASTE_AVX2_AES LaneMask CachedChoices::continuing(LaneMask choosing) const noexcept {
     const routing::FlowCache& conversations = fast_.tables.conversations;
     LaneMask found;

@@ -47,14 +47,15 @@ class CachedChoices {
     const BurstFlows& flows_;
     LaneMask lanes_;
     LaneMask sole_;    // sticky lanes whose set has one provider
-    LaneMask unsure_;  // sticky lanes that one ring cell did not decide
+    LaneMask unsure_;  // sticky lanes whose search must go beyond the first RingCell
     LaneMask by_load_;
 
     // Indexed by lane.
     std::array<routing::SelectionTable, kBurstMax> table_;
     std::array<const routing::RingCell*, kBurstMax> cell_;
     std::array<const routing::ProviderRoute*, kBurstMax> route_;
-    std::array<const routing::ProviderRoute*, kBurstMax> second_;  // by_load_'s other candidate
+    // The other candidate of each lane in by_load_, which uses the least_loaded strategy.
+    std::array<const routing::ProviderRoute*, kBurstMax> second_;
 };
 
 }  // namespace posthaste::dataplane

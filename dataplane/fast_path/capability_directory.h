@@ -33,7 +33,8 @@ class CapabilityDirectory {
         return (0x1008U >> halves & 1) != 0 && line.version[slot] == version && set != 0;
     }
 
-    // Displaces the older entry of the line. Read `version` before the lookup that gave `set`.
+    // Caches `set`. A new capability evicts the older of the two entries in its bucket. The caller
+    // must read `version` before the route lookup that returned `set`.
     void store(const routing::AgentId& capability,
                std::uint64_t hash,
                std::uint32_t version,

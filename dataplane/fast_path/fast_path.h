@@ -48,8 +48,8 @@ class FastPath {
     ~FastPath();
 
     // Processes a newly received burst. Handled lanes are marked `fast` and `finished`; the others
-    // get a slow_reason. If any are left to the stages, it reserves `tx` slots for the handled
-    // ones.
+    // get a slow_reason. If any lane is left to the stages, run() reserves room in the `tx`
+    // backlogs for the handled frames.
     void run(Burst& burst, const CapabilityTables& tables) noexcept;
 
   private:

@@ -12,8 +12,9 @@ namespace posthaste::dataplane {
 
 namespace {
 
-// Adds the fixed message header, the UDP header, and the eight bytes of IP addresses before it to a
-// sum. In assembler, since g++ 12 stores each partial result of _addcarry_u64().
+// Adds to the ones' complement `sum` the fixed message header, the UDP header, and the last eight
+// bytes of the IP addresses. In assembler, since g++ 12 stores each partial result of
+// _addcarry_u64().
 std::uint64_t add_headers(const std::uint8_t* message, std::uint64_t sum) noexcept {
     asm("addq -16(%1), %0\n\t"
         "adcq -8(%1), %0\n\t"
@@ -115,7 +116,7 @@ LaneMask from_draining_agents(const FastBurst& fast, LaneMask lanes) noexcept {
 LaneMask answer_heartbeats(FastBurst& fast, LaneMask lanes, routing::Fib& fib) noexcept {
     const bool has_room = (fast.ports_with_room >> fast.burst.ingress & 1) != 0;
     if (!has_room || fast.forwarding.has_news_for_heartbeats())
-        [[unlikely]] {  // the acks would need more TLVs
+        [[unlikely]] {  // no room to send, or the acks must report the router's state
         fast.leave(lanes, has_room ? SlowReason::unavailable : SlowReason::egress);
         return {};
     }

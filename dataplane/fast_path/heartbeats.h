@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The step of the fast path for heartbeats. The stage `heartbeat` is its reference.
+// The step of the fast path for heartbeats. It must behave like the `heartbeat` stage.
 #pragma once
 
 #include "dataplane/fast_path/fast_burst.h"

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The steps of the fast path for content policies. They forward the messages that no policy acts
-// on. Their reference is stages/policy.h, which reuses their scans for the other messages.
+// on. They must behave like the stages in stages/policy.h, which handle the other messages and
+// reuse the scan results.
 #pragma once
 
 #include "dataplane/fast_path/fast_burst.h"
 
 namespace posthaste::dataplane {
 
-// Leaves the open fragments to the stages, which examine them as parts of their message.
+// Hands the fragments in `fast.open` over to the stages, which examine each fragment as part of its
+// whole message.
 void leave_fragments(FastBurst& fast) noexcept;
 
 // Scans these messages for the policies of the ingress port.

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// PrefetchQueue: route cache lines that a later step reads. The steps before it prefetch them a few
-// at a time.
+// PrefetchQueue: the addresses of route cache buckets that a later fast path step reads. The
+// earlier steps prefetch these buckets a few at a time.
 //
-// A core tracks only a few cache and TLB misses at once. A longer run of prefetches stalls it, so
-// the memory waits would no longer overlap with work.
+// A core tracks only a few cache and TLB misses at once. A longer run of prefetches stalls the
+// core, so the memory waits would no longer overlap with work.
 #pragma once
 
 #include <array>

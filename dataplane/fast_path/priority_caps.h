@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The step of the fast path for priority caps. Its reference is stages/priority_cap.h.
+// The step of the fast path for priority caps. It must behave like stages/priority_cap.h.
 #pragma once
 
 #include "dataplane/fast_path/fast_burst.h"

@@ -7,8 +7,8 @@ namespace posthaste::dataplane {
 
 namespace {
 
-// Prefetches the meters of some lanes, a few lanes before they are used. A long run of prefetches
-// would stall the core, and a locked instruction waits for all earlier loads.
+// Prefetches the rate meters of the given lanes, each a few loop iterations before its use. A long
+// run of prefetches would stall the core, and a locked instruction waits for all earlier loads.
 class MeterPrefetcher {
   public:
     MeterPrefetcher(const routing::RateLimits& limits, LaneMask lanes, const Column& slots) noexcept
@@ -97,7 +97,8 @@ POSTHASTE_AVX2_AES void credit_receivers(FastBurst& fast,
     MeterPrefetcher meters(limits, undeferred, slots);
     for (const unsigned lane : undeferred) {
         meters.advance();
-        // Try again: an earlier frame of this burst may have found that the credit is ample.
+        // Try again: add() for an earlier frame of this burst may have found that this receiver has
+        // enough ACK credit to defer further additions.
         if (!deferred.defer(slots[lane], earned[lane], burst.now_ms)) {
             deferred.add(limits, slots[lane], earned[lane], burst.now_ms);
         }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The steps of the fast path for ports with rate limits. Their reference is stages/rate_limit.h.
+// The steps of the fast path for ports with rate limits. They must behave like stages/rate_limit.h.
 #pragma once
 
 #include "dataplane/fast_path/fast_burst.h"
@@ -8,8 +8,8 @@
 
 namespace posthaste::dataplane {
 
-// Charges the open messages to their senders, which must have been checked. A message over a limit
-// is dropped, or left to the stages if its sender must get an error.
+// Charges the messages in `fast.open` to their senders' rate limits. Call after check_senders(). A
+// message over a limit is dropped, or left to the stages if its sender must get an error.
 POSTHASTE_AVX2_AES void charge_senders(FastBurst& fast, const routing::RateLimits& limits) noexcept;
 
 // Gives the receivers of these forwarded messages credit to send ACKs.

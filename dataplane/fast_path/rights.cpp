@@ -89,8 +89,9 @@ POSTHASTE_IN_LOOP void open_ways_back(const FastBurst& fast, LaneMask lanes) noe
     }
 }
 
-// Returns the lanes to another router whose sender's tenant has `accept_from`. They always need a
-// reply permission, since that router may select a provider of any tenant.
+// Returns the lanes whose frame goes to another router and comes from a tenant with `accept_from`.
+// Such a frame always grants a reply permission, since that router may select a provider of any
+// tenant.
 POSTHASTE_IN_LOOP LaneMask guarded_for_far_providers(const FastBurst& fast,
                                                      LaneMask lanes) noexcept {
     const AccessTable& access = *fast.forwarding.access;

@@ -9,8 +9,9 @@
 
 namespace posthaste::dataplane {
 
-// Sets sender_tenant, and prefetches the destinations' tenants. Leaves messages to the stages if
-// the sender is unknown, or cannot be behind this kind of port (unless check_senders() checked).
+// Sets sender_tenant, and prefetches the destinations' tenants. Hands a message over to the stages
+// if its sender is unknown. Where checks_sources() is false, the sender must also be remote if the
+// ingress port is a fabric port, and local otherwise.
 POSTHASTE_AVX2_AES void find_tenants(FastBurst& fast) noexcept;
 
 // Enforces exclusive capabilities for lanes whose destination was found. Leaves to the stages those
@@ -21,8 +22,9 @@ POSTHASTE_AVX2_AES void find_tenants(FastBurst& fast) noexcept;
 // grants the reply permissions that they need.
 [[nodiscard]] POSTHASTE_AVX2_AES LaneMask check_rights(FastBurst& fast, LaneMask lanes) noexcept;
 
-// Leaves to the stages the requests that no provider accepts, if the port has ingress policies:
-// check_access() must reject them before a policy sees them. Returns the other lanes.
+// If the port has ingress policies, hands over to the stages the requests that the access rules of
+// all providers deny: check_access() must reject them before a policy sees them. Returns the other
+// lanes.
 [[nodiscard]] LaneMask leave_unwanted(FastBurst& fast, LaneMask lanes) noexcept;
 
 }  // namespace posthaste::dataplane

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// RingSearches: the inputs and results of a vectorized search for sticky selections, one per lane.
-// Only for provider sets that do not differ from their base ring.
+// RingSearches: the inputs and results of vectorized hash ring searches, one per sticky selection.
+// Only for provider sets without a layer of later changes (see ProviderSet::differs_from_base()).
 #pragma once
 
 #include <array>
@@ -18,7 +18,8 @@ struct RingSearches {
     std::array<const std::uint32_t*, kBurstMax> starts;  // bucket starts, from the key's bucket on
     std::array<const std::uint32_t*, kBurstMax> points;  // ring points, from that bucket on
 
-    // Result: the provider's row. RingPoint::kEnd: the window has too few points to decide.
+    // Result: the provider's row in its ProviderRun. RingPoint::kEnd: the ProviderRing::kWindow
+    // points that were compared do not decide the search.
     Column row;
     unsigned count = 0;
 };

@@ -15,7 +15,8 @@ namespace posthaste::dataplane {
 struct alignas(64) Column : std::array<std::uint32_t, kBurstMax> {};
 
 struct Routes {
-    // Inputs. A search reads whole groups, so they must be set for a group's inactive lanes too.
+    // Inputs. A search reads whole SIMD vectors, so these must be set for a vector's unused lanes
+    // too.
     alignas(64) std::array<const routing::AgentId*, kBurstMax> id;
     std::array<std::uint64_t, kBurstMax> hash;
     std::array<const routing::RouteLine*, kBurstMax> line;
@@ -26,7 +27,7 @@ struct Routes {
     Column entry;
 
     LaneMask found;
-    LaneMask away;    // ids not in their home line; the adjacent line is prefetched
+    LaneMask away;    // ids that may have overflowed into nearby buckets, which are prefetched
     LaneMask unread;  // ids found in rte_hash; their Fib entry is prefetched but not yet read
 
     [[nodiscard]] routing::NextHop next_hop(std::size_t lane) const noexcept {
@@ -49,7 +50,8 @@ struct Routes {
     }
 };
 
-// Hashes ids for the route cache. Without a cache, the home of all ids is one empty line.
+// Hash keys and table for finding an id's home line: the route cache bucket that is searched first.
+// Without a cache, all ids map to one empty bucket.
 struct HomeLines {
     static constexpr routing::RouteLine kEmpty{};
 
@@ -64,8 +66,8 @@ struct HomeLines {
 
 struct FastBurst;
 
-// Look up the ids that are not in their home line. ask_for_missing() prefetches what take_missing()
-// reads.
+// These two functions look up the ids that the first route cache bucket did not contain.
+// ask_for_missing() prefetches what take_missing() reads.
 POSTHASTE_AVX2_AES void ask_for_missing(FastBurst& fast, Routes& routes, LaneMask lanes) noexcept;
 POSTHASTE_AVX2_AES void take_missing(FastBurst& fast, Routes& routes) noexcept;
 

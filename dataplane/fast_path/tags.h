@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The steps of the fast path for authentication tags. They accept what check_tags() accepts. Their
-// lanes are heartbeats, or come from a port that requires tags. Each step prefetches what the next
-// one reads.
+// The steps of the fast path for authentication tags. They accept what check_tags() accepts. They
+// process heartbeats, and all frames from a port that requires tags. Each step prefetches what the
+// next step reads.
 #pragma once
 
 #include "dataplane/fast_path/fast_burst.h"

@@ -23,7 +23,8 @@ namespace posthaste::routing {
 // A small number that identifies a tenant within one process.
 using TenantIndex = std::uint16_t;
 inline constexpr TenantIndex kNoTenant = 0;
-inline constexpr TenantIndex kUnknownTenant = 1;  // only in another router's, or an older, config
+// A tenant that exists only in another router's configuration, or in an earlier configuration.
+inline constexpr TenantIndex kUnknownTenant = 1;
 inline constexpr std::size_t kTenantIndexes = 512;
 
 // Keywords that `accept_from` allows besides tenant names. No tenant can have such a name.
@@ -49,8 +50,9 @@ class AccessRules {
 
     // Everyone may send to everyone.
     AccessRules() = default;
-    // One rule for each tenant. A tenant keeps the index that it has in `before`. The index of a
-    // removed tenant is reused as late as possible; until then it counts as kUnknownTenant.
+    // `rules` has one rule for each tenant. A tenant keeps the index that it has in `before`. The
+    // index of a removed tenant is reused as late as possible; until then that index is treated
+    // like kUnknownTenant.
     AccessRules(std::span<const AccessRule> rules, const AccessRules& before);
 
     // Whether any tenant has `accept_from`.
@@ -105,7 +107,8 @@ class AccessRules {
         return (bits[index / 64] >> (index % 64) & 1) != 0;
     }
 
-    // Skips the lowest bit, which is always set in a tenant_number().
+    // Start position in the slots_ hash table. Skips the lowest bit, which is always set in a
+    // tenant_number().
     [[nodiscard]] static std::size_t first_slot(std::uint64_t number) noexcept {
         return (number >> 1) % (2 * kTenantIndexes);
     }

@@ -72,7 +72,8 @@ class AccessTable {
     std::shared_ptr<WaysBack> ways_;
     std::shared_ptr<AccessCounts> counts_;
     std::array<TenantIndex, TenantSlots::kMax> index_{};
-    // Two bits per pair, at [to / kPerWord][from]. This order keeps the lowest indexes together.
+    // Two bits per pair of tenants, at [to / kPerWord][from]. This layout keeps the pairs of low
+    // tenant indexes close together in memory.
     std::array<std::array<std::uint64_t, kTenantIndexes>, kTenantIndexes / kPerWord> rights_{};
 };
 

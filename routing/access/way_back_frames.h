@@ -18,8 +18,8 @@ namespace posthaste::routing::way_back {
            (flags & (flag::part | flag::acknowledge)) != flag::part;
 }
 
-// Whether the frame is an ACK, a reply, a stream part or a probe. A client library delivers none of
-// these to its application, unless a request is waiting for it.
+// Whether the frame is an ACK, a reply, a stream part or a probe. A client library delivers such a
+// frame to its application only if a pending request is waiting for that frame.
 [[nodiscard]] inline bool is_answer(const WireHeader& header) noexcept {
     if ((header.flags & flag::report) != 0) {
         return header.addressing_strategy == 0;
@@ -47,15 +47,15 @@ namespace posthaste::routing::way_back {
     return header.performative != kRequest && is_single(header);
 }
 
-// Whether the frame grants its receiver permission for all is_answer() frames. Only a client
-// library sets these flags.
+// Whether the frame permits its receiver to send back any is_answer() frame. Only a client library
+// sets the flags that are tested here.
 [[nodiscard]] inline bool opens_for_answers(const WireHeader& header) noexcept {
     const std::uint16_t flags = header.flags;
     return (flags & (flag::acknowledge | flag::extended)) != 0 && (flags & flag::report) == 0;
 }
 
-// Whether the frame grants its receiver permission to continue this conversation. A receiver with a
-// tenant has a client library.
+// Whether the frame permits its receiver to reply within this conversation only. A receiver without
+// a tenant may lack a client library, so a request to it always grants this permission.
 [[nodiscard]] inline bool opens_conversation(const WireHeader& header,
                                              bool receiver_has_tenant) noexcept {
     return (header.flags & (flag::acknowledge | flag::extended | flag::report)) == 0 ||

@@ -53,8 +53,8 @@ bool WaysBack::is_open_beside(Way way, std::uint32_t now_ms) const noexcept {
     return false;
 }
 
-// Inserts or refreshes an entry. If other lcores win every attempt, the permission is not granted
-// until the sender's next frame.
+// Inserts or refreshes an entry. If every compare-and-swap loses to another lcore, the permission
+// is not granted until the sender's next frame.
 void WaysBack::put(Way way,
                    std::uint64_t wanted,
                    std::uint32_t now_ms,
@@ -101,8 +101,9 @@ void WaysBack::put(Way way,
     }
 }
 
-// Returns the position in `line` of the entry to evict. `by`: the Opener and mark of the new entry,
-// which counts towards their quota use; they also lose ties.
+// Returns the position in `line` of the entry to evict. `by`: the new entry's Opener and 8-bit
+// sender hash. The new entry counts towards the share of its port, tenant and sender. If two shares
+// are equal, the victim comes from the share that includes the new entry.
 std::size_t WaysBack::victim(const std::array<std::uint64_t, kLineEntries>& line,
                              std::size_t home,
                              std::uint32_t by,

@@ -4,8 +4,9 @@
 //
 // The table is 8-way set-associative, with one cache line per set. An entry is one atomic word: 36
 // bits of keyed hash, a 12-bit expiry time and a 16-bit quota owner. A full set evicts from the
-// port with the most entries, then from its largest tenant, then from that tenant's largest sender,
-// earliest expiry first. A flooding sender therefore evicts its own entries.
+// port with the most entries in the set, within that port from the tenant with the most, and within
+// that tenant from the sender with the most, earliest expiry first. A flooding sender therefore
+// evicts its own entries.
 #pragma once
 
 #include <array>
@@ -142,8 +143,8 @@ class WaysBack {
         return inserts_.sum([](const Inserts& own) { return own.replaced.load(); });
     }
 
-    // Evicted permissions that were granted or refreshed in the same tick or the one before: less
-    // than 16 to 33 s earlier. Their calls may still have been pending.
+    // Number of evicted permissions that were granted or refreshed in the current or the previous
+    // 16 s tick, so at most 33 s earlier. Their calls may still have been pending.
     [[nodiscard]] std::uint64_t evicted_young() const noexcept {
         return inserts_.sum([](const Inserts& own) { return own.evicted_young.load(); });
     }
@@ -156,7 +157,7 @@ class WaysBack {
 
   private:
     static constexpr std::size_t kLineEntries = 8;
-    static constexpr std::size_t kEntryBytes = 9;  // a word, and the sender's mark_of()
+    static constexpr std::size_t kEntryBytes = 9;  // a 64-bit word and an 8-bit sender hash
     static constexpr unsigned kMarkBits = 8;
     static constexpr unsigned kPlaceShift = 9;  // position of `place` in an Opener
     static constexpr unsigned kEndShift = 16;
@@ -204,8 +205,8 @@ class WaysBack {
                                      std::uint32_t by,
                                      std::uint32_t now_ms) const noexcept;
 
-    // One mark_of() byte per entry, stored after all words. Only the insertion of a new permission
-    // reads or writes them.
+    // One 8-bit sender hash (mark_of()) per entry, stored after the array of 64-bit entries. Only
+    // the insertion of a new permission reads or writes these hashes.
     [[nodiscard]] std::uint8_t* marks() const noexcept {
         return reinterpret_cast<std::uint8_t*>(words_ + capacity());
     }

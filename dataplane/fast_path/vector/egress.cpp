@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Rewrites messages for their next hops, where resolve() and rewrite() would do nothing else. Each
-// lane has a header template of its own, so the frames of a group may leave by different ports.
+// Rewrites the headers of messages for their next hops, in the cases where the resolve() and
+// rewrite() stages would do nothing more. Each frame has its own header template, so the frames of
+// one SIMD vector may leave by different ports.
 #include "dataplane/fast_path/policies.h"
 #include "dataplane/fast_path/vector/steps.h"
 
@@ -95,7 +96,8 @@ class Egress {
         }
     }
 
-    // Reads the addresses of next hops that refer to a host or router instead of containing them.
+    // Reads the destination addresses of lanes whose NextHop only refers to a host or a router, and
+    // does not contain the addresses itself.
     POSTHASTE_VECTOR void read_endpoints() noexcept {
         LaneMask hosts;
         for (const Group group : Groups(with_endpoint_)) {
@@ -172,8 +174,8 @@ class Egress {
         }
     }
 
-    // Selects the template and size limit by destination address. For a message that exceeds the
-    // smallest limit on its port, or whose template is empty.
+    // Selects the header template and size limit by destination address. Called for a message that
+    // exceeds the smallest size limit on its egress port, or whose template is empty.
     void choose_by_address(unsigned lane) noexcept {
         routing::IpAddress ip{.family = Family::ipv4};
         outer::store(ip.bytes.data(), ipv4_[lane]);

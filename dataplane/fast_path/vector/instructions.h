@@ -2,8 +2,8 @@
 // What differs between AVX2 and AVX-512 in the fast path. The build defines POSTHASTE_LANES as the
 // number of frames in a vector: 16 (AVX-512), 8 (AVX2) or 1 (ordinary registers).
 //
-// Functions name their instruction set, and the compiler's flags do not. Otherwise the linker might
-// give all callers a copy of some inline function that was compiled for AVX-512.
+// The instruction set is selected by function attributes, not by compiler flags. With flags, the
+// linker might give all callers a copy of some inline function that was compiled for AVX-512.
 #pragma once
 
 #include <immintrin.h>
@@ -64,7 +64,7 @@ POSTHASTE_VECTOR_INLINE std::uint32_t sign_bits(Register words) noexcept {
     return _mm512_movepi32_mask(words);
 }
 
-// Hashes one id per part: part n of the result begins with the hash of id(n).
+// Hashes one id per 16-byte part of a register: part n of the result begins with the hash of id(n).
 template <typename Id>
 POSTHASTE_VECTOR_INLINE Register hash_parts(const Id& id, const routing::AesKeys& keys) noexcept {
     Register state = join(id) ^ _mm512_maskz_broadcast_i32x4(0xffff, keys.round[0]);

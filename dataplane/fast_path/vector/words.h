@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Words: 32 bits of each frame of a group, in memory order. The operators of C++ work on all of
-// them at once. A comparison gives Flags, which are for `&`, `|`, `!` and `?:`.
+// Words: a SIMD vector with 32 bits from each frame of a group (kLanes consecutive frames), in
+// memory byte order. C++ operators work on all elements at once. A comparison gives Flags, a mask
+// for use with `&`, `|`, `!` and `?:`.
 #pragma once
 
 #include <algorithm>
@@ -64,7 +65,7 @@ POSTHASTE_VECTOR_INLINE FourWords broadcast(const std::uint8_t* bytes) noexcept 
             each(word_at(bytes + 12))};
 }
 
-// Within each part: word n of register m becomes word m of register n.
+// Transposes 4x4 words within each 16-byte part: word n of register m becomes word m of register n.
 POSTHASTE_VECTOR_INLINE void transpose(Register (&rows)[4]) noexcept {
     const Register low_01 = POSTHASTE_INTRINSIC(unpacklo_epi32)(rows[0], rows[1]);
     const Register low_23 = POSTHASTE_INTRINSIC(unpacklo_epi32)(rows[2], rows[3]);
@@ -175,8 +176,8 @@ POSTHASTE_VECTOR_INLINE void scatter(const At& at, const FourWords& words) noexc
     }
 }
 
-// Packing saturates, so a nonzero difference stays nonzero. It takes fewer instructions than a
-// transposition.
+// Packs each frame's 16 XOR bytes into one word, which takes fewer instructions than a
+// transposition. Packing saturates, so a nonzero difference stays nonzero.
 template <typename One, typename Other>
 POSTHASTE_VECTOR_INLINE Flags are_equal(const One& one, const Other& other) noexcept {
     Register rows[4];
