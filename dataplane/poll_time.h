@@ -21,7 +21,8 @@ class PollTime {
     // Call after each iteration of the worker's loop that moved frames.
     void note_frames(std::uint64_t tsc) noexcept {
         const bool follows = tsc - last_tsc_ < ms_ / kSuccessionsPerMs;
-        // A frame after a pause is probably a request if the frame before it was a reply.
+        // With a shared core, also expect more after a pause if the frames before the pause were in
+        // close succession: those probably ended with a reply, so this is the next request.
         expects_more_ = follows || (shares_core_ && followed_);
         followed_ = follows;
         last_tsc_ = tsc;

@@ -30,7 +30,7 @@ class WakeEvent {
         return slept;
     }
 
-    // Called by any other thread, after it has given work to this one.
+    // Called by any other thread, after it has given work to the thread that may be asleep.
     void wake() noexcept {
         if (asleep_.exchange(false, std::memory_order_acq_rel)) {
             signal();

@@ -31,7 +31,8 @@ std::string take_from_eal(const std::string& name) {
     return arguments.empty() ? name : name + ',' + arguments;
 }
 
-// Frames that came while the member was out of the bond are too old to be forwarded.
+// Discards the frames that a member received while it was out of the bond: they are too old to be
+// forwarded.
 void discard_received(const Port& port) {
     constexpr std::size_t kSegmentsMax = 128;
     std::array<rte_mbuf*, 32> frames;
@@ -180,8 +181,8 @@ Bond::Done Bond::start() {
 Bond::Done Bond::hand_to_driver(Member& member) {
     Port& port = *member.port;
     port.stop();
-    // Sets the bond's MAC address on every member. Even the first member has a different one if its
-    // interface was recreated.
+    // Sets the bond's MAC address on every member. Even the first member has a different address if
+    // its interface was recreated.
     rte_ether_addr address{};
     std::ranges::copy(options_.mac.value_or(port.mac()).bytes, std::begin(address.addr_bytes));
     (void)rte_eth_dev_default_mac_addr_set(port.ethdev(), &address);
@@ -230,7 +231,8 @@ void Bond::refresh() noexcept {
     mtu_ = mtu;
 }
 
-// A standby member counts, since the driver may be about to fail over to it.
+// True if any member is usable. That includes a standby member, since the driver may be about to
+// fail over to it.
 bool Bond::carries_frames() const noexcept {
     return std::ranges::any_of(
         members_, [](const auto& member) { return is_usable(member->shown.status.state); });

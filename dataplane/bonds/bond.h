@@ -2,8 +2,9 @@
 // Bond: several devices as one link. Each member is a Port.
 //
 // Owned by the control thread. Workers have only ethdev() and queue numbers. A member that cannot
-// work leaves the bond and joins it again later. Each such step has three parts: begin() and end()
-// on the control thread, and run() between them on any thread. A bond has one step at a time.
+// work leaves the bond and joins it again later. Each such change is a step (MemberStep) and has
+// three parts: begin() and end() on the control thread, and run() between them on any thread. A
+// bond runs one step at a time.
 #pragma once
 
 #include <cstddef>
@@ -40,8 +41,8 @@ struct BondMember {
 struct MemberStep {
     enum class Kind : std::uint8_t {
         leave,
-        // The steps below must follow an RCU grace period in which lcores_may_poll_leavers() is
-        // false or the port is down.
+        // The steps below may run only after an RCU grace period during which
+        // lcores_may_poll_leavers() is false or the port is down.
         restart,
         reset,
         stop,  // stops an excluded member
@@ -102,13 +103,14 @@ class Bond {
     void set_groups(std::vector<routing::Mac> groups);
     void run_timers() const noexcept;
     // The member leaves the bond, is repaired and joins again. `need` is needs_restart or
-    // needs_reset. Ignored during one of its steps.
+    // needs_reset. Ignored while a MemberStep of this member is in progress.
     void request_repair(std::size_t member, DeviceState need) noexcept;
     // An excluded member leaves the bond and is stopped. It rejoins when the exclusion ends.
     void set_excluded(std::size_t member, bool excluded) noexcept;
 
     [[nodiscard]] std::optional<MemberStep> next_step(std::uint64_t now_ms) const noexcept;
-    // True for an active-backup bond without members, whose driver still polls the last one.
+    // Whether lcores may still poll a member that has left. True for an active-backup bond without
+    // members, because its driver keeps polling the member that left last.
     [[nodiscard]] bool lcores_may_poll_leavers() const noexcept;
     void begin(const MemberStep& step);
     [[nodiscard]] Done run(const MemberStep& step);

@@ -85,8 +85,8 @@ BondDevice::Done BondDevice::create(const PortOptions& options, const Port& mode
     if (const int rc = rte_eth_bond_mac_address_set(ethdev_, &address); rc != 0) {
         return refused("set the MAC address", rc);
     }
-    // While the bond has no members, both modes can be enabled whatever the members support. The
-    // driver copies them to a member that becomes active.
+    // While the bond has no members, all-multicast and promiscuous mode can be enabled whatever the
+    // members support. The driver copies both modes to a member that becomes active.
     if (rte_eth_allmulticast_get(model.ethdev()) == 1) {
         (void)rte_eth_allmulticast_enable(ethdev_);
     }
@@ -99,13 +99,14 @@ BondDevice::Done BondDevice::create(const PortOptions& options, const Port& mode
 BondDevice::Done BondDevice::set_up_lacp() const {
     rte_eth_bond_8023ad_conf conf{};
     int rc = rte_eth_bond_8023ad_conf_get(ethdev_, &conf);
-    // The default wait of 2 s lets more links choose an aggregator, but the driver has only one.
+    // The default wait of 2 s lets more links choose an aggregator, but the driver has only one
+    // aggregator.
     conf.aggregate_wait_timeout_ms = 100;
     conf.update_timeout_ms = 20;  // period of the LACP state machines
     conf.tx_period_ms = 334;      // LACP allows three frames a second
     if (settings_.fast_rate) {
-        // The driver is unaware that QueueHooks requests the fast rate, so it uses its long
-        // timeout.
+        // The driver is unaware that QueueHooks requests the fast rate and still uses its long
+        // timeout. So set that timeout to three intervals of the fast rate.
         constexpr std::uint32_t kThreeFramesMs = 3'000;
         conf.long_timeout_ms = kThreeFramesMs;
         conf.short_timeout_ms = kThreeFramesMs - 1;
@@ -164,8 +165,8 @@ void BondDevice::remove(std::uint16_t member) {
     const std::uint64_t others = members_.fetch_and(~bit, std::memory_order_release) & ~bit;
     if (!settings_.lacp && others != 0) {
         // Select the next active member first: the driver would switch only after waiting for the
-        // old one. Also, when all links are down, it polls the preferred member even after its
-        // removal.
+        // old member. Also, when all links are down, the driver polls the preferred member even
+        // after its removal.
         auto next = static_cast<std::uint16_t>(std::countr_zero(others));
         for (std::uint16_t other = 0; other < RTE_MAX_ETHPORTS; ++other) {
             const bool is_better = (others >> other & 1) != 0 && has_link(other) &&

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// QueueHooks: callbacks on the queues of a device, for two things that the bonding driver lacks.
+// QueueHooks: callbacks on the queues of a device, for two things that the bonding driver lacks:
+// requesting the fast LACP rate, and draining backup members.
 //
 // They run on lcores, within rte_eth_rx_burst() and rte_eth_tx_burst(). Add and destroy them only
 // while no lcore uses the device, and before it is closed.

@@ -64,7 +64,8 @@ class FabricSources {
         }
     }
 
-    // Removes the addresses that were not added during the last `rounds` calls. One thread only.
+    // Removes the addresses for which add() was not called during the last `rounds` calls of
+    // expire(). Only one thread may call expire().
     void expire(std::uint16_t rounds) noexcept {
         for (std::size_t at = 0; at < keys_.size(); ++at) {
             if (keys_[at].load(std::memory_order_relaxed) != 0 && ++ages_[at] > rounds) {

@@ -15,7 +15,8 @@ namespace posthaste::dataplane {
 class PathReplies {
   public:
     // A path test's message number has the path's adjacency in the upper bits and a counter in the
-    // lower bits. If a bit between them is set, the number belongs to another kind of frame.
+    // lower bits. If a bit between the two fields is set, the number does not belong to a path
+    // test.
     static constexpr unsigned kAdjacencyShift = 48;
     static constexpr unsigned kCountBits = 46;
 

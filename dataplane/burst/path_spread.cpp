@@ -30,7 +30,8 @@ std::uint16_t PathGenerations::choose(std::span<const SpreadPath> paths,
     if (allowed == wanted || (seen & kHeldBack) != 0) {
         return allowed;
     }
-    // The control thread may have raised the generation since the load.
+    // The control thread may have raised the bucket's generation since `seen` was loaded, so use
+    // the value that fetch_or() returns.
     return allowed_in(bucket.fetch_or(kHeldBack, std::memory_order_relaxed));
 }
 

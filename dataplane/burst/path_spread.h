@@ -68,12 +68,15 @@ class PathGenerations {
     [[nodiscard]] std::uint16_t choose(std::span<const SpreadPath> paths,
                                        std::uint64_t hash) noexcept;
 
-    // Control thread: raises each bucket to `generation`, unless it has held a conversation back
-    // from a new path since the last call. Returns the number of buckets that are still behind.
+    // Control thread: raises each bucket to `generation`, unless that bucket has kept a
+    // conversation off a new path since the last call. Returns the number of buckets that are still
+    // behind.
     std::size_t advance(std::uint32_t generation) noexcept;
 
   private:
-    static constexpr std::uint32_t kHeldBack = 1;  // bucket flag; the rest is the generation
+    // Bit 0 of a bucket: a conversation was kept off a new path since the last advance(). The other
+    // bits hold the bucket's generation.
+    static constexpr std::uint32_t kHeldBack = 1;
 
     std::array<std::atomic<std::uint32_t>, kBuckets> buckets_{};
 };

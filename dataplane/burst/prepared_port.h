@@ -31,15 +31,16 @@ struct PreparedPort {
 
 // The fast path's copy of the Adjacency of another router.
 struct PreparedPath {
-    routing::Endpoint endpoint;   // its `source` is a result of source_for()
-    std::uint16_t bytes_max = 0;  // message size limit; 0: only the stages use the path
+    routing::Endpoint endpoint;  // its `source` is a result of source_for()
+    // Message size limit. 0: the fast path does not use this path; only the pipeline stages do.
+    std::uint16_t bytes_max = 0;
     std::uint16_t detour = routing::kNoDetour;
     bool is_resolved = false;
     bool is_spread = false;  // ForwardingState::path_for() chooses among several paths
 };
 
-// A port has header templates for IPv4, and then for IPv6. A family has one for each value of
-// Endpoint::source, and then one for each of PortRules::own_addresses().
+// A port has header templates for IPv4, followed by those for IPv6. Each family has one template
+// per value of Endpoint::source, followed by one per address in PortRules::own_addresses().
 inline constexpr std::uint32_t kFirstOwnSource = routing::kAnySource + 1;
 inline constexpr std::uint32_t kTemplatesOfFamily = kFirstOwnSource + routing::kPortAddressesMax;
 inline constexpr std::uint32_t kTemplatesOfPort = 2 * kTemplatesOfFamily;
@@ -56,7 +57,8 @@ inline constexpr std::uint32_t kTemplatesOfPort = 2 * kTemplatesOfFamily;
                                                           routing::Family family,
                                                           std::uint8_t source) noexcept;
 
-// `source` if its template has an address, or else the port's own address that is nearest to `to`.
+// Returns the number of the header template for frames to `to`: `source` if that template has a
+// source address, or else the template of the port's own address that is nearest to `to`.
 [[nodiscard]] std::uint8_t source_for(const routing::PortRules& rules,
                                       const routing::IpAddress& to,
                                       std::uint8_t source) noexcept;

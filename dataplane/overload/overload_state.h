@@ -2,9 +2,9 @@
 // OverloadState: whether a receive queue is under sustained overload, and how many of its frames
 // may wait. It counts frames, not time. Owned by one lcore.
 //
-// A worker that classifies its frames is slower, so a backlog that is merely capped would outlast
-// its cause. Under overload, the lowest priority is therefore shed until the backlog is drained.
-// The overload ends there, unless more is shed than the slowdown can explain.
+// Classifying frames slows a worker down, so a backlog that is only capped would persist after the
+// excess load has ended. Under overload, the lowest priority is therefore shed until the backlog is
+// drained. The overload then ends, unless more frames are being shed than that slowdown explains.
 #pragma once
 
 #include <algorithm>
@@ -16,15 +16,17 @@ namespace posthaste::dataplane {
 
 class OverloadState {
   public:
-    // Overload is sustained once this many rings of frames were forwarded while over half a ring
-    // waited, or one ring of frames while a whole ring waited. At 90% load, the backlog of a pause
-    // that filled the ring is halved after five rings.
+    // A "ring" is the receive ring's capacity, in frames. Overload is sustained once this many
+    // rings were forwarded while over half a ring was queued, or one ring while a whole ring was
+    // queued. For comparison: at 90% load, a pause that filled the ring leaves a backlog that is
+    // halved after five rings.
     static constexpr std::uint64_t kSustainedRings = 8;
-    // The lowest priority may be too rare to drain the backlog, or the ShedBudget may be used up.
-    // So a flush (see is_flushing()) starts whenever this many rings were forwarded with little
-    // shedding.
+    // Shedding may fail to drain the backlog: the lowest priority may be too rare, or the
+    // ShedBudget used up. So a flush (see is_flushing()) starts whenever this many times the ring's
+    // capacity was forwarded with little shedding.
     static constexpr std::uint64_t kRingsBetweenFlushes = 64;
-    // Most frames that a flush sheds, in rings: the backlog, a full ring, and new arrivals.
+    // Most frames that a flush sheds, as a multiple of the ring's capacity. Covers the backlog, a
+    // full ring, and new arrivals.
     static constexpr std::uint32_t kFlushedRingsMax = 4;
 
     // `turn_frames`: the most frames that a worker takes from the queue in one loop iteration.
@@ -35,7 +37,8 @@ class OverloadState {
         return pressure_ > kSustainedRings * ring_;
     }
 
-    // True once over a third of the frames have been shed for two rings of forwarded frames.
+    // True once the share of shed frames has stayed above a third while twice the ring's capacity
+    // was forwarded.
     [[nodiscard]] bool is_severe() const noexcept {
         return heavy_frames_ > std::uint64_t{2} * ring_;
     }
@@ -44,11 +47,12 @@ class OverloadState {
     // the overload resumes at once.
     [[nodiscard]] bool may_resume() const noexcept { return resumable_frames_ != 0; }
 
-    // During a flush, priorities up to the median are drained too, regardless of the ShedBudget.
+    // A flush is a phase of stronger shedding that drains the backlog. It sheds priorities up to
+    // the median of the arriving frames, regardless of the ShedBudget.
     [[nodiscard]] bool is_flushing() const noexcept { return to_flush_ != 0; }
 
-    // Frames in a backlog that counts as drained. One frame remains after an iteration, since an
-    // empty backlog ends the overload.
+    // Largest backlog, in frames, that counts as drained. It is one frame more than a loop
+    // iteration takes, since an empty backlog would end the overload.
     [[nodiscard]] std::uint32_t drained_size() const noexcept {
         return std::min(ring_ / 2, turn_ + 1);
     }

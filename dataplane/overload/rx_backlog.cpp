@@ -18,7 +18,7 @@ constexpr std::array kCountedClasses = {
     ShedClass::low, ShedClass::normal, ShedClass::high, ShedClass::spared};
 constexpr auto kClassesToShed = static_cast<std::size_t>(ShedClass::kept);
 
-constexpr std::uint32_t kArrivalBursts = 16;  // length of the moving average in arrivals_
+constexpr std::uint32_t kArrivalBursts = 16;  // bursts in the moving average arrivals_
 
 // Calls visit(lane) for each lane, using TZCNT: the compiler's BSF takes several cycles on AMD's
 // Zen 1 to 3. CPUs without TZCNT run this encoding as BSF.
@@ -31,7 +31,7 @@ void visit_lanes_by_tzcnt(LaneMask lanes, Visit visit) noexcept {
     }
 }
 
-// Returns the highest `most` of the lanes, using a branch-free binary search.
+// Returns the `most` highest set bits of `lanes`, using a branch-free binary search.
 LaneMask last_lanes(LaneMask lanes, unsigned most) noexcept {
     if (lanes.count() <= most) {
         return lanes;
@@ -45,8 +45,8 @@ LaneMask last_lanes(LaneMask lanes, unsigned most) noexcept {
 }
 
 // Returns the offset of the descriptor whose status shows that the ring has room; 0 if the ring is
-// too small. A driver refills up to two bursts of descriptors late, and reports the one before them
-// as free even in a full ring, so the offset keeps a margin from the end.
+// too small. A driver refills up to two bursts of descriptors late, and reports the descriptor
+// before those as free even in a full ring, so the offset keeps a margin from the end.
 std::uint16_t watched_offset_in(std::uint32_t ring_frames) noexcept {
     const std::uint32_t margin = std::max(ring_frames / 4, 4 * kBurstMax);
     return ring_frames < 2 * margin ? 0 : static_cast<std::uint16_t>(ring_frames - margin);
@@ -75,9 +75,10 @@ bool RxBacklog::ring_has_room(std::uint16_t ethdev, std::uint16_t queue) const n
            rte_eth_rx_descriptor_status(ethdev, queue, watched_offset_) == RTE_ETH_RX_DESC_AVAIL;
 }
 
-// Under overload, shedding needs some frames to choose from. In a severe one, the ring is kept
-// empty, so that it can absorb a pause. It also stays empty while an overload with mixed priorities
-// may resume.
+// Whether further frames may stay in the receive ring instead of being read ahead. Under overload,
+// shedding needs some frames in the backlog to choose from. The ring is kept empty in a severe
+// overload, so that it can absorb a pause of the worker, and while an overload with mixed
+// priorities may resume.
 bool RxBacklog::may_leave_in_ring() const noexcept {
     const std::uint32_t needed = kBurstMax + (is_overloaded() ? state_.drained_size() : 0);
     const bool is_mixed = classifier_.lowest() != classifier_.highest();
@@ -89,7 +90,8 @@ std::uint32_t RxBacklog::limit() const noexcept {
     if (!is_overloaded()) {
         return ring_;
     }
-    // A higher limit: a spared sender's first frames are classified before it is recognised.
+    // Use a higher limit while a sender is exempt from shedding (spared): its first frames were
+    // classified before it was recognised, so they count as ordinary frames.
     if (spared() != 0) {
         return ring_ / 2;
     }
@@ -126,7 +128,8 @@ void RxBacklog::read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_
         }
         const unsigned count = receive_frames(ethdev, queue, &frames_[tail_], kBurstMax);
         tail_ += count;
-        // A short poll also counts as empty: in a flood, a frame arrives during every poll.
+        // A poll with few frames also counts as having emptied the ring. In a flood no poll returns
+        // 0, since a frame arrives during every poll.
         if (count == 0 || (count < full_poll_ && size() > std::min(most, state_.drained_size()))) {
             is_ring_empty_ = true;
             return;
@@ -200,7 +203,8 @@ RxBacklog::Surplus RxBacklog::take_surplus(std::span<rte_mbuf*, kBurstMax> taken
     }
     classify(caps, now_ms);
     if (spared() != 0 && size() - spared() <= std::min(spared(), ring_ / 4)) {
-        state_.reset();  // a sender's window looked like an overload until it was classified
+        // The apparent overload was mostly one sender's window of frames, which is exempt.
+        state_.reset();
     }
     with_highest =
         (with_highest || state_.is_flushing()) && is_overloaded() && lower_shed_ < ring_ / 2;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // RxBacklog: the frames that wait at one receive queue, and which of them must be shed.
 //
-// Frames wait in the ring while its driver reports that it has room. Most drivers cannot, and a
-// full burst says nothing about it. So a worker also counts for itself: when a queue has not been
-// empty for a while, it reads ahead into this FIFO until the queue is empty. The ring then stays
-// nearly empty, so that no frame of a higher priority is lost in it.
+// Frames wait in the ring while its driver reports that it has room. Most drivers cannot report
+// that, and a full burst does not show how full the ring is. So a worker also counts frames itself:
+// when a queue has not been empty for a while, it reads ahead into this FIFO until the queue is
+// empty. The ring then stays nearly empty, so that no frame of a higher priority is lost in it.
 //
 // Frames beyond a limit, which depends on their class and the OverloadState, are the surplus, which
 // is shed. A burst that fits the ring loses nothing, and is not even classified. Spared (exempt)
@@ -42,9 +42,10 @@ class alignas(64) RxBacklog {
 
     [[nodiscard]] std::uint32_t size() const noexcept { return tail_ - head_; }
 
-    // Moves frames from the queue to the backlog, until the queue is empty or has room, or a whole
-    // burst is surplus. The memory plan reserves no mbufs for this, since most drivers leave some
-    // of theirs unused. So while `pool_is_short`, it stops at one burst.
+    // Moves frames from the receive queue to the backlog, until the queue is empty or has room, or
+    // the backlog is a whole burst over its limit. The memory plan reserves no mbufs for the
+    // backlog, since most drivers leave some of their mbufs unused. So while `pool_is_short`, the
+    // backlog is filled only to one burst.
     void read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_is_short) noexcept;
 
     // Takes the oldest frames, at most kBurstMax. They are valid until the next read_ahead().
@@ -52,7 +53,7 @@ class alignas(64) RxBacklog {
 
     struct Surplus {
         unsigned count = 0;        // frames taken; 0: no surplus, or none may be shed
-        bool has_highest = false;  // some are in the highest class seen recently
+        bool has_highest = false;  // some of them are in the highest class seen recently
     };
 
     // Removes surplus messages into `taken`, lowest class and newest first. The highest class seen
@@ -65,7 +66,8 @@ class alignas(64) RxBacklog {
   private:
     using ByClass = std::array<std::uint32_t, static_cast<std::size_t>(ShedClass::spared) + 1>;
 
-    // The first slot in use. Marks are read in blocks that may begin before the oldest frame.
+    // Index at which the arrays start to fill. It is not 0, because marks_ is read in blocks of
+    // kBurstMax that may begin before the oldest frame.
     static constexpr std::uint32_t kFront = kBurstMax;
 
     [[nodiscard]] bool is_overloaded() const noexcept { return state_.is_overloaded(); }
@@ -94,8 +96,8 @@ class alignas(64) RxBacklog {
     std::uint64_t look_after_;  // reading ahead starts after this many frames without an empty poll
     std::uint64_t since_empty_ = 0;
     OverloadState state_;
-    // Lower-priority frames shed, less frames forwarded. While this is high, the highest priority
-    // piles up here because the queue is read quickly, so it is not shed.
+    // Lower-priority frames shed, less frames forwarded. While this is high, frames of the highest
+    // priority pile up in the backlog only because the queue is read quickly, so they are not shed.
     std::uint32_t lower_shed_ = 0;
     std::uint32_t slots_;
     unsigned full_poll_ = 0;      // a poll with fewer frames has emptied the queue

@@ -13,8 +13,9 @@
 
 namespace posthaste::dataplane {
 
-// Counts and frees classified messages of one port, at least one, without reading their bytes.
-// Returns false and does nothing if `may_answer` and a sender asks for an error; use shed() then.
+// Counts and frees classified messages of one port without reading their bytes. `frames` must not
+// be empty. Returns false and does nothing if `may_answer` and a sender asks for an error; use
+// shed() then.
 [[nodiscard]] bool shed_in_bulk(std::span<rte_mbuf* const> frames,
                                 std::uint16_t port,
                                 bool may_answer,

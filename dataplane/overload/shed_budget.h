@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// ShedBudget: limits the share of a worker's time for shedding the highest priority that arrives.
-// Such shedding saves no message, so it must not cost much throughput. Beyond the limit, frames are
-// lost in the full ring. Times are TSC cycles. Owned by one worker.
+// ShedBudget: limits the share of a worker's time for shedding frames of the highest priority that
+// is arriving. Such shedding makes room for no more important message, so it must not cost much
+// throughput. Beyond the limit, frames are lost in the full ring. Times are TSC cycles. Owned by
+// one worker.
 #pragma once
 
 #include <algorithm>
@@ -37,8 +38,8 @@ class ShedBudget {
         left_ -= std::min(static_cast<std::int64_t>(tsc - last_tsc_) * share, most_ / 64);
     }
 
-    // Limits error frames to kErrorsPerPeriod. One costs as much as several forwarded frames, and
-    // `error_rate` alone would allow a second's worth at the start of an overload.
+    // Limits error frames to kErrorsPerPeriod. An error frame costs as much as several forwarded
+    // frames, and `error_rate` alone would allow a second's worth at the start of an overload.
     [[nodiscard]] bool allows_errors(std::uint32_t now_ms) const noexcept {
         return now_ms / kErrorPeriodMs != period_ || errors_ < kErrorsPerPeriod;
     }

@@ -157,8 +157,8 @@ LaneMask lanes_above(const ShedMark* marks, ShedClass of) noexcept {
 
 constexpr unsigned kClassBits = bit_of(ShedClass::spared) - 1;
 
-// Applies priority caps to the marks only. The frames must not change, because their authentication
-// tags are not verified yet.
+// Applies priority caps only to the frames' ShedMarks. The frames must not change, because their
+// authentication tags are not verified yet.
 void cap_marks(LaneMask all,
                ShedMark* marks,
                const std::array<const routing::WireHeader*, kBurstMax>& headers,
@@ -263,8 +263,8 @@ void ShedClassifier::restart() noexcept {
 // The bound lets the next agent take over before half a ring of its frames waits, as when a long
 // reply follows a long request.
 //
-// Among many agents the lead changes hands all the time. So it must be clear before it counts, and
-// the remaining lanes are not read when it has been lost twice.
+// Among many agents the leader changes constantly. So the leader's frames are returned only while
+// its lead exceeds an eighth of the ring, and the scan stops once the lead has fallen to 0 twice.
 LaneMask ShedClassifier::of_leader(Vote& vote,
                                    LaneMask lanes,
                                    const Headers& headers) const noexcept {

@@ -16,8 +16,8 @@
 namespace posthaste::dataplane {
 
 // Messages of a lower class are shed first. Critical messages and all other frames are `kept`.
-// Frames that are `spared` are kept too, and do not count as waiting, so no other frame is shed for
-// them.
+// Frames that are `spared` are kept too, and do not count as waiting, so they cause no other frame
+// to be shed.
 enum class ShedClass : std::uint8_t { low, normal, high, kept, spared };
 
 // Classifies by the frame's priority alone; never returns `spared`.
@@ -26,15 +26,15 @@ enum class ShedClass : std::uint8_t { low, normal, high, kept, spared };
 // The header of a frame that looks like a message; null for all others.
 [[nodiscard]] const routing::WireHeader* apparent_message(const rte_mbuf& frame) noexcept;
 
-// One byte for each classified frame. A message has the bit of its class, and its flags
-// `acknowledge` and `report`. Other frames have no bit, unless they are spared.
+// One byte for each classified frame. For a message it holds bit_of() its ShedClass, and the header
+// flags `acknowledge` and `report`. For other frames it is 0, unless they are ShedClass::spared.
 enum class ShedMark : std::uint8_t {};
 
 [[nodiscard]] constexpr unsigned bit_of(ShedClass of) noexcept {
     return 1U << static_cast<unsigned>(of);
 }
 
-// The lanes whose mark has this bit. Reads kBurstMax marks.
+// Returns a bit for each of the kBurstMax ShedMarks at `marks`, set if that mark has `bit`.
 [[nodiscard]] inline LaneMask lanes_marked(const ShedMark* marks, unsigned bit) noexcept {
     std::uint64_t lanes = 0;
     for (unsigned at = 0; at < kBurstMax; at += 16) {
@@ -56,17 +56,18 @@ enum class ShedMark : std::uint8_t {};
 //
 // A sender that waits for ACKs keeps a window of frames in flight, which may exceed any ring.
 // Shedding them would gain nothing, since the sender slows down by itself when frames are queued.
-// Many such senders can still overload a queue, so only the one with the most frames is spared. So
-// is the receiver that sends the most ACKs, since they answer such a window.
+// Many such senders can still overload a queue, so only the sender with the most frames is spared.
+// The receiver that sends the most ACKs is spared too, since its ACKs answer such a window.
 class ShedClassifier {
   public:
     static constexpr std::uint32_t kRememberedMs = 5'000;
 
-    // Another sender's higher-priority message suspends the exemption for `ring_frames` frames.
+    // `ring_frames`: capacity of the receive ring. The spared sender loses its exemption for that
+    // many frames whenever another sender's message has a higher class.
     explicit ShedClassifier(std::uint32_t ring_frames) noexcept : ring_frames_(ring_frames) {}
 
-    // Marks at most kBurstMax frames. `marks` must have room for kBurstMax. A message above the cap
-    // of its sender gets the class of the cap.
+    // Writes a ShedMark for each of at most kBurstMax frames. `marks` must have room for kBurstMax.
+    // A message whose priority exceeds its sender's priority cap gets the class of the cap.
     void classify(std::span<rte_mbuf* const> frames,
                   ShedMark* marks,
                   const SenderCaps& senders,

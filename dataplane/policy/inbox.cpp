@@ -16,7 +16,7 @@ namespace posthaste::dataplane {
 
 namespace {
 
-// A frame takes several elements of the ring. One call adds them, so they stay together.
+// A frame takes several elements of the ring. They are enqueued in one call, so they stay adjacent.
 constexpr unsigned kElementBytes = 128;
 constexpr unsigned kElements = 16'384;
 

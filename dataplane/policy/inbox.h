@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // PolicyInbox: a queue of frames that policies submit to a worker's pipeline. Any worker enqueues,
-// and only the owning worker dequeues. It holds bytes, not mbufs, so nothing is owed to a pool when
-// a worker stops.
+// and only the owning worker dequeues. It holds bytes, not mbufs, so no mbufs need to be returned
+// to a pool when a worker stops.
 #pragma once
 
 #include <cstdint>

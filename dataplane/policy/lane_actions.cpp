@@ -100,9 +100,9 @@ void LaneActions::refuse(routing::Drop why, std::span<const std::uint16_t> struc
         }
         tlvs.put(routing::Tlv::struck, std::span(list).first(2 * count));
     }
-    // The policy age tells the sender that an earlier copy met the same policies. Past the sender's
-    // own port, that holds only for a message to an id: otherwise another provider may have
-    // received that copy.
+    // The policy age tells the sender that an earlier copy met the same policies. Beyond the
+    // sender's own port, that is true only for a message to an agent id: an earlier copy of a
+    // message to a capability may have gone to another provider.
     const bool is_first_hop = direction_ == routing::PolicyDirection::in &&
                               tables_.forwarding.ports[burst_.ingress].role == Role::edge;
     if (is_first_hop || !burst_.to_capability.has(lane_)) {
@@ -164,7 +164,8 @@ bool LaneActions::replace(const std::uint8_t* frame, std::uint16_t payload_bytes
         return false;
     }
     shorten(burst_, lane_, 1);
-    shorten(burst_, lane_, bytes);  // now a single segment, so this can also grow it
+    // The frame is now a single segment, so shorten() can also lengthen it.
+    shorten(burst_, lane_, bytes);
     std::memcpy(bytes_of(first), frame, bytes);
     burst_.view[lane_].payload_bytes = payload_bytes;
     return true;

@@ -55,7 +55,8 @@ class LaneActions {
     // The id of the capability that redirect() has given the frame; else null.
     [[nodiscard]] const routing::AgentId* new_destination() const noexcept { return redirected_; }
 
-    // For traces: the rule that decides, or else one that matches. May be routing::kNoRule.
+    // Records for traces the rule that decided the verdict, or else any rule that matched. Ignores
+    // routing::kNoRule.
     void note_rule(std::uint16_t rule) noexcept {
         if (rule != routing::kNoRule) {
             burst_.matched.set(lane_);
@@ -76,7 +77,7 @@ class LaneActions {
     // Makes the sender get an error for the dropped frame, even if it did not ask for one.
     void demand_error() noexcept;
 
-    // Mirrors `message`, which is the frame or one of its records. False: the copy was lost.
+    // Mirrors `message`, which is the frame or one record of its batch. False: the copy was lost.
     bool mirror(const routing::WholeFrame& message, unsigned rank) noexcept {
         return send_to_mirror(tables_, message, rank, burst_.frame[lane_]->pool);
     }

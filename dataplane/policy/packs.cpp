@@ -121,8 +121,9 @@ class PackVerdicts {
         return frame;
     }
 
-    // Builds a single message from a redirected record. The record may share the batch's ids, so it
-    // must not ask for errors if the batch is forwarded: the sender would end the whole batch.
+    // Builds a single message from a redirected record. The message may have the same ids as the
+    // batch. So if the batch is forwarded, the message must not ask for an error, which the sender
+    // would apply to the whole batch.
     [[nodiscard]] routing::WholeFrame alone_for_redirect(
         const routing::PackReader& record) noexcept {
         const routing::WholeFrame frame = alone(record);

@@ -89,8 +89,8 @@ void DeviceCounters::update(std::uint16_t ethdev,
                             const Habits& habits,
                             const PortStats& beside,
                             ReadXstats extended) {
-    // If every read runs in the background, one may be running at each request for xstats. So the
-    // request stays pending until it is served.
+    // If all reads run in the background, each request for xstats may find a read in progress. So
+    // the request stays pending until it is served.
     xstats_due_ = extended != ReadXstats::no || (xstats_due_ && habits.waits_for_counters);
     // Drivers do not lock their counters, so readings must not overlap.
     if (reading_ != nullptr && !reading_->done) {

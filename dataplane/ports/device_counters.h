@@ -24,7 +24,8 @@ struct PortStats {
     std::uint64_t tx_frames = 0;
     std::uint64_t tx_bytes = 0;
     std::uint64_t tx_errors = 0;
-    std::uint64_t tx_stuck = 0;       // socket port: tx_errors to hosts with too much in the kernel
+    // Socket port: the tx_errors to hosts that have too much data queued in the kernel.
+    std::uint64_t tx_stuck = 0;
     routing::IpAddress stuck_host{};  // destination of the last tx_stuck frame
 };
 

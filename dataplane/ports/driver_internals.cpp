@@ -25,7 +25,7 @@ struct MemifQueueLayout {
     std::array<std::uint8_t, 22> before_port;
     std::uint16_t ethdev;
     std::array<std::uint8_t, 32> after_port;
-    // One of these two words is the interrupt handle: DPDK 26.07 has an error counter before it.
+    // One of these two pointers is the interrupt handle: DPDK 26.07 has an error counter before it.
     std::array<const void*, 2> handle;
 };
 
@@ -36,7 +36,7 @@ bool is_dpdk_memory(const void* address) noexcept {
 }  // namespace
 
 void* dpdk_function(const char* library, const char* name) noexcept {
-    // Replaces the name by the path of the library.
+    // Callback that replaces `library` by the full path of the loaded library of that name.
     const auto find_path = [](dl_phdr_info* loaded, std::size_t /*size*/, void* argument) {
         const char*& wanted = *static_cast<const char**>(argument);
         if (std::strstr(loaded->dlpi_name, wanted) == nullptr) {

@@ -48,8 +48,8 @@ bool is_af_xdp(const DeviceString& device) noexcept {
 }
 
 unsigned default_xdp_queues(const DeviceString& device, InterfaceQueues has) {
-    // With these arguments, the operator selects the queues or supplies a socket map of its own
-    // size.
+    // With these arguments, the operator selects the queues or supplies a socket map whose size is
+    // fixed.
     for (const char* key :
          {"start_queue", "queue_count", "xdp_prog", "use_cni", "use_pinned_map"}) {
         if (device.value(key)) {

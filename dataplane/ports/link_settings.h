@@ -48,7 +48,7 @@ struct alignas(8) LinkStatus {
     Fec fec = Fec::unchanged;  // unchanged: unknown
 };
 
-// On a NIC, both can block; see LinkMonitor. query_link() leaves `fec` unknown.
+// On a NIC, both functions can block; see LinkMonitor. query_link() leaves `fec` unknown.
 [[nodiscard]] LinkStatus query_link(std::uint16_t ethdev) noexcept;
 [[nodiscard]] Fec query_fec(std::uint16_t ethdev) noexcept;
 

@@ -71,8 +71,9 @@ std::vector<int> sockets_bound_to(const std::string& interface) {
     return found;
 }
 
-// The driver's mapping of a socket: the receive ring, then a transmit ring of the same size. Empty
-// if there are two mappings, since another port has taken the socket's ring then.
+// Returns the driver's memory mapping of a socket: the receive ring, then a transmit ring of the
+// same size. Empty if there are two mappings, which means that another port has taken the socket's
+// ring.
 std::span<std::uint8_t> mapped_rings(int fd) {
     struct stat socket {};
 

@@ -45,7 +45,7 @@ class PacketSockets {
     [[nodiscard]] const std::vector<int>& descriptors() const noexcept { return sockets_; }
 
     // Returns the received and missed frames, which the driver does not count. The kernel resets
-    // its drop counter on each read, so nothing else may read that.
+    // its drop counter on each read, so no other code may read that counter.
     [[nodiscard]] PortStats counted() noexcept;
     // Forgets the frames received since open(). No lcore may poll meanwhile.
     void forget_received() noexcept;

@@ -115,7 +115,8 @@ std::uint16_t VhostQueues::read_spares(std::uint16_t ethdev,
         return count;
     }
     const unsigned spares = (end - 1 - queue) / step;
-    // The first spare varies with time, so that a saturated one cannot starve the others.
+    // Vary with time which spare queue is read first, so that a saturated queue cannot starve the
+    // others.
     const auto first = static_cast<unsigned>((rte_rdtsc() >> 10) % spares);
     unsigned total = count;
     for (unsigned i = 0; i < spares && total < most; ++i) {

@@ -110,7 +110,7 @@ tl::expected<void, std::string> Port::reset_device(bool only_restart) {
         return tl::unexpected(
             named((only_restart ? "cannot stop the device: " : "the reset failed: ") + why(rc)));
     }
-    // The driver keeps only the port number, so configure everything again.
+    // A reset keeps only the device's port number, so configure everything again.
     const std::uint16_t promised = tx_queues_;
     auto done = configure();
     if (done && tx_queues_ != promised) {

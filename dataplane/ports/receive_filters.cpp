@@ -73,8 +73,8 @@ void ReceiveFilters::join_groups() const {
         ethdev_, addresses.data(), static_cast<std::uint32_t>(addresses.size()));
 }
 
-// A bond configures its members again, so this does not rely on wants_vlan_filter(). ethdev returns
-// ENOSYS if the filter is off.
+// The bonding driver reconfigures its members, so wants_vlan_filter() does not tell whether the
+// filter is on. ethdev returns ENOSYS if it is off.
 tl::expected<void, std::string> ReceiveFilters::add_vlans() const {
     rte_eth_dev_info info{};
     if (const int rc = rte_eth_dev_info_get(ethdev_, &info); rc != 0) {
@@ -93,8 +93,9 @@ tl::expected<void, std::string> ReceiveFilters::add_vlans() const {
     return {};
 }
 
-// Promiscuous mode replaces a filter that the device refuses or lacks. It also replaces one that
-// would drop the VRRP advertisements of the other routers, whose source is the virtual MAC address.
+// Adds the virtual MAC addresses. Uses promiscuous mode instead if the device refuses or lacks a
+// MAC filter, or if the filter would drop the VRRP advertisements of the other routers, whose
+// source is the virtual MAC address.
 tl::expected<void, std::string> ReceiveFilters::add_virtual_macs() const {
     const bool prunes = dpdk_release() < habits_.prunes_sources_until;
     for (const routing::Mac& mac : options_.virtual_macs) {

@@ -2,8 +2,9 @@
 // ReceiveFilters: tells a device which VLANs, multicast groups and further MAC addresses to
 // receive, in the way that its driver needs.
 //
-// Filters are set after each start: bnxt refuses VLANs before it, and ixgbe clears its multicast
-// list in it. Setting them again is harmless. For the thread that owns the Port.
+// Filters are set after each start: bnxt refuses VLANs before the start, and ixgbe clears its
+// multicast list during the start. Setting them again is harmless. For the thread that owns the
+// Port.
 #pragma once
 
 #include <cstdint>

@@ -56,7 +56,7 @@ tpacket2_hdr* TransmitRing::at(std::uint32_t slot) const noexcept {
     return reinterpret_cast<tpacket2_hdr*>(frames_ + std::size_t{slot} * slot_bytes_);
 }
 
-// The next frame is the pending one whose predecessor in the ring is not pending.
+// The kernel's next frame is the pending frame whose predecessor in the ring is not pending.
 tpacket2_hdr* TransmitRing::next() const noexcept {
     bool before = at(count_ - 1)->tp_status == TP_STATUS_SEND_REQUEST;
     for (std::uint32_t slot = 0; slot < count_; ++slot) {

@@ -2,8 +2,9 @@
 // LinkSpeed: decides whether the path to a host is so fast that padding datagrams into a GSO batch
 // costs less than extra system calls.
 //
-// Only a sender that pads can reach such a throughput, so a busy sender tries padding twice a
-// second. A nearby peer gets padding at any throughput, unless the socket has a standing queue.
+// Only with padding can the throughput get high enough to prove that, so a busy sender tries
+// padding twice a second. A nearby peer gets padding at any throughput, unless the socket has a
+// standing queue.
 #pragma once
 
 #include <algorithm>
@@ -52,7 +53,8 @@ class LinkSpeed {
     static constexpr std::uint64_t kTrialMs = 20;
     static constexpr std::uint64_t kBetweenTrialsMs = 500;
     static constexpr std::uint32_t kSampleBytes = 128 << 10;
-    static constexpr std::uint32_t kStandingSamples = 4;  // in a row; fewer are just a burst
+    // Consecutive samples with kQueueBytes unsent that indicate congestion. Fewer are just a burst.
+    static constexpr std::uint32_t kStandingSamples = 4;
     static constexpr std::uint64_t kCongestedMs = 3'000;
 
     std::uint64_t sent_ = 0;

@@ -14,7 +14,8 @@ constexpr unsigned kSlotsTried = 8;
 constexpr std::uint8_t kLocallyAdministered = 0x02;
 constexpr std::size_t kValueAt = 2;  // offset in the MAC address; the family precedes it
 
-// The store keeps MAC addresses across restarts, so the hash must never change.
+// MAC addresses that contain this hash are persisted across restarts, so the hash must never
+// change.
 std::uint32_t hash_of_local(const LocalAddress& local) noexcept {
     constexpr std::uint64_t kOdd = 0x9e37'79b9'7f4a'7c15;
     std::uint64_t hash = local.interface;

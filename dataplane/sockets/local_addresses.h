@@ -26,7 +26,8 @@ struct LocalAddress {
 
 class LocalAddresses {
   public:
-    // With more local IPv6 addresses in use, the kernel chooses the source address for some agents.
+    // Table size. If more local IPv6 addresses are in use, the kernel chooses the source address
+    // for some agents.
     static constexpr unsigned kSlots = 256;
 
     [[nodiscard]] routing::Mac mac_for(const LocalAddress& local) noexcept;

@@ -37,8 +37,8 @@ WireHeader* header_of(const iovec& payload) noexcept {
                                                  : nullptr;
 }
 
-// Whether the frame is a packet of posthaste-link. These never share a datagram: the link detects a
-// small path MTU when its short packets arrive and its long ones do not.
+// Whether the frame is a packet of posthaste-link. Such packets never share a datagram:
+// posthaste-link detects a small path MTU when its short packets arrive and its long ones do not.
 bool is_of_link(const WireHeader& header) noexcept {
     constexpr std::uint8_t kProxy = 0x0e;
     return (header.performative == kProxy || header.performative == routing::kInform) &&
@@ -46,7 +46,8 @@ bool is_of_link(const WireHeader& header) noexcept {
                             (header.flags & routing::flag::relayed));
 }
 
-// No GSO batch has both kinds; see "Jumbo datagrams" in routing/agent-protocol.md.
+// Flags for two kinds of frame that must not be in the same GSO batch; see "Jumbo datagrams" in
+// routing/agent-protocol.md.
 constexpr unsigned kReliableJumbo = 1;
 constexpr unsigned kUnreliableStandard = 2;
 
@@ -78,8 +79,8 @@ void add_control(msghdr& message, int level, int type, const T& value) noexcept 
 }
 
 // Returns the number of messages sent, or -1 if the kernel has refused the first one. An ICMP error
-// for an earlier datagram fails the next call as well, once (sock_error()). So a failure counts
-// only if it recurs.
+// for an earlier datagram makes one later call fail (sock_error()). So a failure counts only if it
+// recurs.
 int send_messages(int fd, std::span<mmsghdr> messages) noexcept {
     constexpr unsigned kTries = 2;
     constexpr unsigned kTriesAfterRefusal = 16;  // ECONNREFUSED is never about this datagram
@@ -207,7 +208,8 @@ void SocketWriter::agree_on_sharing(const Way& way, WireHeader& header) noexcept
     }
 }
 
-// Adds the frame to its peer's newest train, or starts a new one, so that it overtakes no frame.
+// Adds the frame to its peer's newest GSO batch (train), or starts a new batch, so that the frame
+// overtakes no earlier frame to that peer.
 void SocketWriter::join_train(const Way& way, Payload& payload) noexcept {
     using Sharing = TrainLayout::Sharing;
     const auto bytes = static_cast<std::uint32_t>(payload.bytes.iov_len);
@@ -248,7 +250,8 @@ void SocketWriter::join_train(const Way& way, Payload& payload) noexcept {
     payload = {payload.bytes, last, 0, true};
 }
 
-// Marks the shared datagrams of a train, and pads them. Returns the part of `room` that it uses.
+// Lists the frames and padding of a GSO batch in `room`, and returns the part that is used. Sets
+// kBeginsSharedDatagram in the first frame of each shared datagram.
 std::span<iovec> SocketWriter::lay_out(const TrainLayout& layout,
                                        std::span<const Payload* const> payloads,
                                        std::span<iovec> room) noexcept {
@@ -360,7 +363,7 @@ void SocketWriter::address(Train& train,
 
 unsigned SocketWriter::send_trains() noexcept {
     unsigned done = 0;
-    unsigned end = 0;  // end of the trains that one system call can send
+    unsigned end = 0;  // index after the last train that one system call can send
     while (done < train_count_) {
         Train& train = trains_[done];
         const std::uint32_t frames = train.layout.frames();
@@ -412,8 +415,8 @@ int SocketWriter::send_by_spare(Train& train, std::span<iovec> parts) noexcept {
     mmsghdr message{};
     address(train, parts, message.msg_hdr, true);
     const int error = spares_of(*train.way.socket).send(message, now_ms_);
-    // Retry on the port's main socket, so that the reader learns the MTU from its error. That
-    // socket reports it even while it is full.
+    // Retry on the port's main socket, so that the SocketReader learns the MTU from that socket's
+    // error queue. The error is reported even while the send buffer is full.
     const bool is_too_long = error == EMSGSIZE && parts.size() == 1;
     return is_too_long && send_messages(train.way.socket->fd(), {&message, 1}) > 0 ? 0 : error;
 }

@@ -44,9 +44,9 @@ class SocketWriter {
                  SharingPeers& sharing);
 
     // Returns the number of frames that were sent or dropped, which the caller frees. Reorders
-    // `frames` so that these come first; frames to one peer keep their order. Frames remain if the
-    // send buffer is full and there are no spare sockets, beyond kFramesMax, and around mbuf
-    // chains.
+    // `frames` so that these come first; frames to one peer keep their order. Frames are left
+    // unsent if the send buffer is full and there are no spare sockets, if there are more than
+    // kFramesMax, or if one is an mbuf chain, which needs a call of its own.
     [[nodiscard]] unsigned send(std::span<rte_mbuf*> frames) noexcept;
 
     // Any thread may read the counters.
@@ -96,7 +96,8 @@ class SocketWriter {
 
     void begin_care() noexcept;
 
-    // Whether recent trouble means that some host may need a spare socket or single datagrams.
+    // Whether a recent send failure means that some host may need a spare socket or single
+    // datagrams.
     [[nodiscard]] bool takes_care() const noexcept { return now_ms_ < care_until_ms_; }
 
     [[nodiscard]] SpareSockets& spares_of(const UdpSocket& socket) noexcept;

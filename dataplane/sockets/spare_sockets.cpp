@@ -25,7 +25,7 @@ constexpr std::uint64_t kStuckMs = 100;
 // gives up on a neighbour and frees its datagrams.
 constexpr std::uint64_t kKeptAfterLossMs = 5'000;
 // A host whose queue has not been empty for longer than this is not just sending a burst, and gets
-// no further spare.
+// no further spare socket.
 constexpr std::uint64_t kLongestBurstMs = 100;
 constexpr unsigned kMovesInBurstMax = 15;
 
@@ -68,8 +68,8 @@ SpareSockets::Host& SpareSockets::place_of(const routing::IpAddress& ip) noexcep
     });
 }
 
-// The kernel does not tell whose bytes have left a spare. Each of its hosts is credited with all of
-// them, so that none is blamed for the bytes of another.
+// The kernel does not report which host's bytes have left a spare socket. So each host on that
+// socket is credited with all bytes that left, and no host is blamed for the bytes of another.
 void SpareSockets::update(Host& host, std::uint64_t now_ms) noexcept {
     if (host.bytes > 0) {
         Spare& spare = spares_[host.spare];
@@ -113,8 +113,8 @@ void SpareSockets::move_to_emptiest(Host& host, std::uint64_t now_ms) noexcept {
     host.drained = emptiest->drained;
 }
 
-// Whether the host may move from its full spare to another: if other hosts filled it, or during a
-// burst to several agents on the host.
+// Whether the host may move from its full spare socket to another: if other hosts filled the
+// socket, or during a burst to several agents on the host.
 bool SpareSockets::may_move(const Host& host, std::uint64_t now_ms) const noexcept {
     if (now_ms - host.empty_at_ms > kLongestBurstMs || host.moves >= kMovesInBurstMax) {
         return false;

@@ -40,7 +40,8 @@ class SpareSockets {
         std::uint32_t bytes = 0;    // queued at the last measurement
         std::uint64_t drained = 0;  // total bytes seen to leave
 
-        std::uint32_t measure() noexcept;  // updates both; returns the increase of `bytes`
+        // Updates `bytes` and `drained`. Returns the increase of `bytes`.
+        std::uint32_t measure() noexcept;
     };
 
     struct Host {

@@ -61,7 +61,7 @@ class TrainLayout {
     static constexpr std::uint32_t kDatagramsMax = 64;  // UDP_MAX_SEGMENTS before Linux 6.9
     static constexpr std::uint32_t kOuterBytes = 42;  // header bytes that a frame saves by sharing
     static constexpr std::uint32_t kPaddingShare = 16;
-    // The padding that one frame may add to a batch of jumbo datagrams.
+    // The most padding, in bytes, that one frame may add to a batch of jumbo datagrams.
     static constexpr std::uint32_t kJumboPaddingMax = 4'096;
 
     [[nodiscard]] std::uint32_t padding() const noexcept { return bytes() - before_last_ - last_; }
@@ -78,7 +78,8 @@ class TrainLayout {
 
     Sharing sharing_ = Sharing::none;
     bool has_gso_ = false;
-    // Size limit of a datagram: the longest frame, or kFitsAnyPath. So sharing needs no path MTU.
+    // Size limit of a datagram: the length of the longest frame, or kFitsAnyPath if that is more.
+    // So frames can share datagrams without knowledge of the path MTU.
     std::uint32_t room_ = 0;
     std::uint32_t segment_ = 0;      // length of the longest datagram
     std::uint32_t before_last_ = 0;  // frame bytes in all datagrams but the last

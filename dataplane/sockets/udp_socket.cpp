@@ -121,8 +121,8 @@ IpAddress UdpSocket::spare_address(Family family) noexcept {
                : IpAddress{{0xff, 0x15, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0x47, 0x47}, family};
 }
 
-// Spares are bound to spare_address(). With this socket's address, they would get some of its
-// datagrams and ICMP errors, and slow the kernel's socket lookup for each datagram.
+// Spare sockets are bound to spare_address(). If bound to this socket's address, they would get
+// some of its datagrams and ICMP errors, and slow the kernel's socket lookup for each datagram.
 std::unique_ptr<UdpSocket> UdpSocket::open_spare() const {
     constexpr int kLinuxBufferBytes = 212'992;
     const IpAddress group = spare_address(address_.family);

@@ -42,7 +42,7 @@ class UdpSocket {
     // Opens a send-only socket with the same UDP port. Null: the system refused.
     [[nodiscard]] std::unique_ptr<UdpSocket> open_spare() const;
 
-    // Spares are bound to this multicast group, which they do not join.
+    // Spare sockets (see open_spare()) are bound to this multicast group, which they do not join.
     [[nodiscard]] static routing::IpAddress spare_address(routing::Family family) noexcept;
 
     ~UdpSocket();

@@ -15,7 +15,8 @@ using routing::FibEntry;
 using routing::Provider;
 using routing::Strategy;
 
-// Salt for flow cache keys. Separates these selections from the set's own, and from other tenants'.
+// Salt for flow cache keys. Keeps the providers selected for one tenant apart from the provider
+// set's normal selections, and from those for other tenants.
 constexpr std::uint64_t kOfTenant = 0x2545f4914f6cdd1d;
 
 bool takes_sender(routing::TenantSlot provider,

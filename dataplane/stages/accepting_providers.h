@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Load balancing among the providers whose access rules accept the sender. Runs on the lcore.
 //
-// Provider sets are unaware of access rules. So these functions search a set, and are used only
-// where its own choice is a provider that refuses the sender.
+// Provider sets are unaware of access rules. So these functions search a set, and are used only if
+// the set has selected a provider that refuses the sender.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,8 @@
 
 namespace posthaste::dataplane {
 
-// Most providers searched. In a larger set, the conversation id selects a run of this length.
+// Most providers searched. In a larger set, the conversation id selects this many consecutive
+// providers.
 inline constexpr std::uint32_t kAcceptingSearchMax = 4'096;
 
 struct AcceptingAsk {
@@ -23,8 +24,8 @@ struct AcceptingAsk {
     bool relayed;
 };
 
-// If every searched provider refuses the sender, whatever its state, returns one of them; otherwise
-// null. The sender itself is skipped.
+// If every searched provider refuses the sender, returns one of them; otherwise null. Providers in
+// any state count. The sender itself is skipped.
 [[nodiscard]] const routing::Provider* refusing_provider(
     const AcceptingAsk& ask, const routing::AccessTable& access) noexcept;
 

@@ -58,7 +58,8 @@ void find_senders(Burst& burst, LaneMask lanes, const CapabilityTables& tables) 
 }
 
 // Whether to hold a relayed message while other routers are asked about its unknown sender. The
-// claim of a newly registered agent may arrive after its first message.
+// route announcement (claim) for a newly registered agent may arrive after the agent's first
+// message.
 bool may_ask_for_sender(const Burst& burst,
                         unsigned lane,
                         const ForwardingState& forwarding,
@@ -92,8 +93,9 @@ bool lacks_right_to_call(const Burst& burst, unsigned lane, const AccessTable& a
            !ways.is_open(ways.namer().redirect(header.source, header.destination), burst.now_ms);
 }
 
-// Whether the frame continues a call that the rules no longer allow. A failure passes, since it
-// informs the caller. Only the provider's router knows all redirects, so only it decides.
+// Whether the frame continues a call that the rules no longer allow. A failure message is let
+// through, since it informs the caller. Only the provider's router knows all redirects, so only
+// that router makes this check.
 bool is_revoked(const Burst& burst, unsigned lane, const ForwardingState& forwarding) noexcept {
     const WireHeader& header = header_in(burst, lane);
     const bool is_part =
@@ -128,7 +130,8 @@ bool is_on_way_back(const Burst& burst, unsigned lane, const ForwardingState& fo
 
 // Whether a reply is forwarded unchecked, for the caller's router to authorize. While that router
 // is silent on the management network, it does not learn that a provider has moved here, so no ping
-// arrives to grant a reply permission. It still has its own permission to check.
+// arrives to grant a reply permission. The caller's router still checks the reply against its own
+// permission.
 bool is_left_to_callers_router(const Burst& burst,
                                unsigned lane,
                                const ForwardingState& forwarding) noexcept {
@@ -147,7 +150,8 @@ bool is_left_to_callers_router(const Burst& burst,
 // enforced.
 void disallow(Burst& burst, unsigned lane, Drop why, const ForwardingState& forwarding) noexcept {
     const AccessTable& access = *forwarding.access;
-    // The sender's claim may still arrive with an accepted tenant, so use a retryable error.
+    // The unknown sender's route announcement (claim) may still arrive and name an accepted tenant,
+    // so use a retryable error.
     if (why == Drop::access && burst.src_route[lane] == nullptr && forwarding.asks_routers &&
         comes_over_fabric(burst, forwarding)) {
         why = Drop::no_way_back;
@@ -193,8 +197,8 @@ void judge_for_agent(Burst& burst, unsigned lane, const ForwardingState& forward
                is_left_to_callers_router(burst, lane, forwarding)) {
         note.outcome = AccessOutcome::way_back;
     } else {
-        // A reply gets a retryable error: after a move or a restart, the caller's next frame grants
-        // the permission again.
+        // A reply gets a retryable error: after an agent's move or a restart, the caller's next
+        // frame grants the permission again.
         const bool may_open =
             routing::way_back::is_answer(header) && !routing::way_back::is_ping_of_caller(header);
         disallow(burst, lane, may_open ? Drop::no_way_back : Drop::access, forwarding);
@@ -294,8 +298,8 @@ void judge_for_provider(Burst& burst, unsigned lane, const CapabilityTables& tab
         if (other == nullptr && burst.revisit == Revisit::egress && set != nullptr &&
             refusing_provider(accepting_ask(burst, lane, *set, tables.forwarding), access) !=
                 nullptr) {
-            // The frame has passed this check before, so it must have been redirected. A policy's
-            // copy lacks the redirect mark.
+            // The frame has passed this check before, so it must have been redirected. A copy that
+            // a policy has made lacks kRedirectedMark.
             note.outcome = AccessOutcome::redirected;
             return;
         }

@@ -2,9 +2,9 @@
 // ask_routers: asks other routers for destinations that have no usable route here. Runs on the
 // lcore.
 //
-// resolve() and capability() mark the lanes in Burst::unrouted. The ids go to the control thread
-// over a ring, and it sends the query. The NegativeCache keeps the same id from being queried again
-// within its TTL, however many frames are for it.
+// resolve() and capability() put such frames in Burst::unrouted. Their destination ids go over a
+// ring to the control thread, which sends the query. The NegativeCache keeps the same id from being
+// queried again within its TTL, however many frames are for it.
 #pragma once
 
 #include "dataplane/burst/burst.h"
@@ -23,7 +23,8 @@ inline void count_negative_hit(const Burst& burst,
     }
 }
 
-// Run it before the marked lanes are rewritten or answered. A full ring loses the query.
+// Call it before the frames in Burst::unrouted are rewritten or answered. If the ring to the
+// control thread is full, the query is lost.
 void ask_routers(const Burst& burst,
                  routing::NegativeCache& negatives,
                  SpscRing<routing::AgentId>& discovery_ring,

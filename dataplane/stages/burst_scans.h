@@ -59,13 +59,14 @@ class BurstScans {
         return matched == 0 ? ScanVerdict::clean : ScanVerdict::counted;
     }
 
-    // Counts the matches of a lane whose verdict is `counted` and that the stage will not see.
+    // Counts the rule matches of a lane whose verdict is `counted`. Call it only if the policy
+    // stage will not see that lane.
     void count(unsigned lane, std::uint16_t port, const routing::WireHeader& message) noexcept {
         routing::count_matches(
             scanner_, set_.about_message(set_.at(direction_, port), message), results_[lane]);
     }
 
-    // Gives the result of a lane, if it has one, to its copy in another burst.
+    // Copies the lane's scan result, if there is one, to lane `copy` of the burst `copies`.
     void share(unsigned lane, Burst& copies, unsigned copy) const noexcept {
         if (scanned_.has(lane)) {
             copies.scanned[static_cast<std::size_t>(direction_)].set(copy);

@@ -3,8 +3,8 @@
 // passes them from a worker to the control thread.
 //
 // In each period, a worker reports the ids of its first frames, and the first ids that missed the
-// cache. So light traffic is seen in full, and heavy traffic costs the control thread no more. The
-// samples share the ring of route_use.h, and leave about half of it free.
+// cache. So light traffic is seen in full, and heavy traffic adds no further load on the control
+// thread. The samples share the ring of route_use.h, and leave about half of it free.
 #pragma once
 
 #include <cstdint>
@@ -30,8 +30,8 @@ class CacheSampler {
     // Call it when the time has changed. At the end of a period it reports the resolver's misses.
     void turn(routing::Resolver& resolver, std::uint32_t now_ms) noexcept;
 
-    // Reports sender, destination and provider. `lanes`: messages that the fast path has finished,
-    // or live ones after capability().
+    // Reports the ids of each frame's sender, destination and selected provider. `lanes`: messages
+    // that the fast path has finished, or live ones after capability().
     void sample(const Burst& burst, LaneMask lanes, const ForwardingState& forwarding) noexcept {
         if (frames_left_ != 0) [[unlikely]] {
             report_frames(burst, lanes, forwarding.ports[burst.ingress]);

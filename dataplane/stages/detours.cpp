@@ -14,7 +14,8 @@ using routing::Drop;
 
 namespace {
 
-// Does for a marked frame what resolve() does for others.
+// The equivalent of resolve() for a frame on a detour: chooses the path to the router that the
+// frame's detour label names.
 Drop aim_at_router(Burst& burst,
                    unsigned lane,
                    const ForwardingState& forwarding,

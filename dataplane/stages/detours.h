@@ -14,17 +14,18 @@
 
 namespace posthaste::dataplane {
 
-// At the intermediate router: forwards marked frames to the router that their label names. It does
-// no lookup and applies no policy, so the outcome is the same as on the direct path. `tx` is
-// indexed by port.
+// At the intermediate router: forwards frames that carry a detour mark to the router that their
+// label names. It does no lookup and applies no policy, so the outcome is the same as on the direct
+// path. `tx` is indexed by port.
 void pass_detours(Burst& burst,
                   const ForwardingState& forwarding,
                   const routing::RouterMask& routers,
                   std::span<TxBacklog> tx) noexcept;
 
-// At the destination router: marks an error that returns to the intermediate router, if this router
-// also reaches the agent through it. The intermediate router then needs no route to the agent. The
-// lane's frame is the error, but its view still describes the dropped frame.
+// At the destination router: adds a detour mark to an error frame that returns to the intermediate
+// router, if this router's own path to the agent also leads through that router. The intermediate
+// router then needs no route to the agent. The lane's frame is the error, but its view still
+// describes the dropped frame.
 void return_by_detour(Burst& burst,
                       unsigned lane,
                       const ForwardingState& forwarding,

@@ -29,9 +29,9 @@ bool is_registered(const FibEntry* entry) noexcept {
     return entry != nullptr && entry->kind != RouteKind::capability && !entry->has_left();
 }
 
-// For a message that found no provider: whether another router has one. A running provider always
-// counts, since its router may be back in service by now. Others count only if their router is out
-// of service.
+// For a message that found no provider: whether another router has a provider. A running provider
+// always counts, since its router may be back in service by now. Providers in other states count
+// only if their router is out of service.
 bool has_provider_elsewhere(const routing::WireHeader& header,
                             const CapabilityTables& tables) noexcept {
     const FibEntry* const entry = entry_in(tables.fib, routing::capability_key(header.destination));
@@ -92,7 +92,8 @@ std::uint16_t error_flags(const Burst& burst,
         return 0;
     }
     if (why == Drop::agent_stopped) {
-        // To a router that is cut off, an agent that has moved away looks like one that has ended.
+        // A router that is cut off cannot tell an agent that has moved away from an agent that has
+        // stopped.
         const bool may_have_moved =
             forwarding.condition == routing::RouterCondition::cut_off || forwarding.missed_moves;
         return may_have_moved && forwarding.unsettled ? answer_flag::unsettled : 0;

@@ -38,16 +38,18 @@ bool asks_for_cookie(const Burst& burst, unsigned lane) noexcept {
     return has_key;
 }
 
-// Whether a heartbeat was dropped because its session key has ended (SessionKey::kLost). The
-// heartbeat came from the agent's own addresses, where its ack would have gone as well.
+// Whether a heartbeat was dropped because its session key is no longer valid (SessionKey::kLost).
+// The heartbeat came from the agent's own addresses, so the error goes where the ack would have
+// gone.
 bool has_ended_key(const Burst& burst, unsigned lane, const routing::SessionKeys& keys) noexcept {
     return burst.reason[lane] == routing::Drop::bad_tag && burst.heartbeats.has(lane) &&
            keys.get(burst.src_route[lane]->agent_slot).rules_version == routing::SessionKey::kLost;
 }
 
 // Returns the wait in ms before a retry; nullopt: send no response. A slow router's schedule has
-// fewer slots than a large herd needs. The other agents get a random time in its second half,
-// because a client without a response would retry four times per second.
+// fewer retry times than a large herd of agents needs. The remaining agents get a random wait
+// between half and all of kWaitMaxMs, because a client without a response would retry four times
+// per second.
 std::optional<std::uint32_t> take_retry_time(const Burst& burst,
                                              unsigned lane,
                                              const ForwardingState& forwarding,

@@ -25,13 +25,14 @@ struct Herd {
     routing::Counter back_at_ms;
 };
 
-// Runs before punt(). Once the ring is half full and the port has used its part of the reserve,
-// drops registrations that only ask for a cookie, as punt_full. The other half is for those that
-// have a cookie, so that handshakes in progress can finish.
+// Runs before punt(). Once the registration ring is half full and the port has used its reserved
+// slots, drops registrations that only ask for a cookie, as punt_full. The other half of the ring
+// is for registrations that have a cookie, so that handshakes in progress can finish.
 void turn_away_newcomers(Burst& burst, const PuntRing& registrations) noexcept;
 
 // Runs before answer(), and sets `answered`. A register or deregister frame that found the ring
-// full is told when to retry. A heartbeat whose session key has ended is told to register again.
+// full is told when to retry. A heartbeat whose session key is no longer valid is told to register
+// again.
 void answer_herd(Burst& burst,
                  const ForwardingState& forwarding,
                  const routing::SessionKeys& keys,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Times a single lookup and its steps, for `show lookup` and the metrics. Bursts look up their ids
-// together and overlap the waits for memory, so their time cannot be divided by kind of answer.
+// together and overlap the waits for memory, so their time cannot be attributed to each kind of
+// lookup result.
 #pragma once
 
 #include "dataplane/burst/burst.h"
@@ -13,8 +14,8 @@
 namespace posthaste::dataplane {
 
 // Times the lookup of the destination of the burst's first frame. False: that frame is not a
-// message. Call it before the pipeline brings the id's table line into the CPU cache. One call in
-// 16 also times the steps that the id does not need, so that every step has samples.
+// message. Call it before the pipeline brings the id's hash table bucket into the CPU cache. One
+// call in 16 also times the steps that the id does not need, so that every step has samples.
 [[nodiscard]] bool time_lookup(const Burst& burst,
                                const PortView& port,
                                const routing::Fib& fib,

@@ -3,9 +3,9 @@
 // whether workers receive and send.
 //
 // check_routers: on a fabric port, verifies the proofs in path tests and replies, answers the tests
-// that have one, and drops frames that do not come from a router.
-// answer_path_tests: answers the remaining path tests from other routers.
-// note_path_replies: records the replies to this router's own tests, before they are punted.
+// that have a proof, and drops frames that do not come from a router. answer_path_tests: answers
+// the remaining path tests from other routers. note_path_replies: records the replies to this
+// router's own tests, before they are punted.
 #pragma once
 
 #include <span>

@@ -59,15 +59,15 @@ class PuntRing {
         return true;
     }
 
-    // Producer only. Whether the sender is over its quota in a nearly full ring. `places`: the
-    // number of slots that this kind of frame may fill.
+    // Producer only. Whether the sender (a Punted::sender hash) is over its quota in a nearly full
+    // ring. `places`: the number of ring slots that this kind of frame may fill.
     [[nodiscard]] bool has_used_its_share(std::uint8_t sender, unsigned places) const noexcept {
         return size() + capacity() / 16 >= std::min(places, capacity() - reserve_) &&
                pushed_by_[sender] - popped_by_[sender].read() >=
                    std::max(kBurstMax, capacity() / 16);
     }
 
-    // Producer only. Whether the port has at least its part of the reserve queued.
+    // Producer only. Whether the port has at least as many frames queued as it has reserved slots.
     [[nodiscard]] bool has_used_its_part(std::size_t port) const noexcept {
         return port < pushed_.size() && pushed_[port].read() - popped_[port].read() >= part_;
     }

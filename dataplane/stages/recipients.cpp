@@ -31,8 +31,8 @@ bool has_router(const ProviderSet* set, std::uint16_t router) noexcept {
     return set != nullptr && std::ranges::binary_search(set->routers(), router);
 }
 
-// Returns the route to the recipient that a resubmitted copy is marked for; null if that is no
-// longer a usable member of the set.
+// Returns the route to the recipient of a resubmitted copy; null if that recipient is no longer a
+// usable member of the set. `mark` is an agent slot, or a router number with kRouterRecipient set.
 const FibEntry* route_of_mark(std::uint32_t mark,
                               const ProviderSet* set,
                               const CapabilityTables& tables,
@@ -97,8 +97,8 @@ bool Recipients::add_local(const Burst& burst,
     return has_read_all;
 }
 
-// Reduces the candidates to `places` by max-min fairness. Keeps the first ones of each tenant, so
-// that the same subscribers get all frames.
+// Reduces the candidate subscribers to at most `places`, by max-min fairness among tenants. Keeps
+// the first candidates of each tenant, so that the same subscribers get all frames.
 void Recipients::share_out(unsigned places) noexcept {
     const auto taken_with = [this](unsigned each) {
         unsigned sum = 0;

@@ -4,8 +4,9 @@
 //
 // They are the running local subscribers (listeners) except the sender, and each router that has
 // running subscribers. A frame from another router goes to local subscribers only. If those exceed
-// ForwardingState::fan_out_max, their tenants share that number by max-min fairness. Silent
-// subscribers get any remaining slots, since no other agent can take their copies.
+// ForwardingState::fan_out_max, their tenants share that number by max-min fairness. Subscribers
+// that have gone silent get any copies left within that limit, since no other agent can take their
+// copies.
 #pragma once
 
 #include <array>
@@ -33,7 +34,8 @@ class Recipients {
   private:
     static constexpr unsigned kRowsMax = 65'536;        // providers read from one set
     static constexpr unsigned kCandidatesMax = 16'384;  // local subscribers before share_out()
-    static constexpr unsigned kShares = 1'024;          // tenant buckets; further tenants share
+    // Size of of_tenant_. Tenants whose numbers are equal modulo this count as one tenant.
+    static constexpr unsigned kShares = 1'024;
 
     using Routes =
         std::array<const routing::FibEntry*, kCandidatesMax + routing::RouterMask::kRoutersMax>;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reports local subscribers that a publisher polls and that have sent no recent heartbeat. A busy
-// router checks only idle agents that receive frames, and random samples miss the few polls.
+// router checks an idle agent only if the agent is seen to receive frames, and random sampling
+// would miss the few polls.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +15,7 @@ namespace posthaste::dataplane {
 
 inline constexpr std::uint16_t kPollFlags = routing::flag::probe | routing::flag::part;
 
-// `lanes`: as for RouteSampler::sample(). Half of the ring stays free for the samples.
+// `lanes`: as for RouteSampler::sample(). Leaves half of the ring `uses` free for RouteSampler.
 inline void report_polled_subscribers(const Burst& burst,
                                       LaneMask lanes,
                                       const CapabilityTables& tables,

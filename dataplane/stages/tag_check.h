@@ -43,10 +43,10 @@ enum class TagDemand : std::uint8_t { none, verify, refused };
                __builtin_bswap16(outer::load<std::uint16_t>(message - outer::kUdpBytes));
 }
 
-// Heartbeats need a tag if the agent has a key or the port demands one. Messages need it on ports
-// with SourceCheck::tag. Call it after source_check(), which leaves only local senders. A heartbeat
-// from a new UDP port is refused if its tag is valid, so that the agent registers from there.
-// Otherwise it may come from another process, and is punted.
+// Heartbeats need a tag if the agent has a key or the port demands one. Messages need a tag on
+// ports with SourceCheck::tag. Call it after source_check(), which leaves only local senders. A
+// heartbeat from a new UDP port is refused if its tag is valid, so that the agent registers from
+// there. With an invalid tag, such a heartbeat may come from another process, and is punted.
 void check_tags(Burst& burst,
                 const ForwardingState& forwarding,
                 const routing::SessionKeys& keys,

@@ -10,11 +10,12 @@ namespace posthaste::dataplane {
 
 namespace {
 
-// Most time that one tick counts. Any excess is a pause of this worker, not of the queue.
+// The most time that one tick may add to the timers. Any excess means that this worker was paused,
+// not that the queue was blocked.
 constexpr std::uint32_t kTickMsMax = 50;
 
-// Offers frames one by one, and returns how many it dropped. After two refusals in a row it offers
-// only shorter frames, so a full ring costs few calls.
+// Offers the backlog's frames to the driver one by one, and returns the number of frames dropped.
+// After two refusals in a row it offers only shorter frames, so a full ring costs few calls.
 std::uint32_t send_past_refused(TxBacklog& backlog,
                                 std::uint16_t ethdev,
                                 std::uint16_t queue,

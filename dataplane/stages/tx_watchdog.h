@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // TxWatchdog: unblocks one worker's transmit backlog for one port. Runs on the lcore.
 //
-// rte_eth_tx_burst() does not say whether its ring is full or it refuses the first frame. If it
-// accepts a later frame, the ring had room, so frames that it still refuses are dropped. If it
-// accepts nothing for a second, the whole backlog is dropped.
+// rte_eth_tx_burst() does not say whether its ring is full or it refuses the first frame. If the
+// driver accepts a later frame, the ring had room, so frames that it still refuses are dropped. If
+// it accepts nothing for a second, the whole backlog is dropped.
 #pragma once
 
 #include <cstdint>
@@ -29,7 +29,8 @@ class alignas(64) TxWatchdog {
     std::uint64_t transmitted_ = 0;  // the port's counter at the last tick
     std::uint32_t ticked_ms_ = 0;
     std::uint32_t blocked_ms_ = 0;
-    // Time left in which every tick probes for refused frames. After one, more are likely.
+    // Time left during which every tick probes for frames that the driver refuses. After one
+    // refused frame, more are likely.
     std::uint32_t eager_ms_ = 0;
 };
 

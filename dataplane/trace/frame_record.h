@@ -42,8 +42,9 @@ struct FrameRecord {
     bool to_capability = false;
     bool multicast = false;
     bool from_flow_cache = false;
-    bool report_sent = false;                             // a BasicReport replaced the error
-    routing::ErrorCode error = routing::ErrorCode::none;  // the code sent; none: the reason's own
+    bool report_sent = false;  // a BasicReport replaced the error
+    // The error code that was sent. none: the default code for `reason`.
+    routing::ErrorCode error = routing::ErrorCode::none;
     AccessNote access{};
     const void* policies = nullptr;  // the PolicySet of `policy_rule`; never dereferenced
     std::uint16_t policy_rule = 0;

@@ -9,7 +9,7 @@
 namespace posthaste::dataplane {
 
 // In `ol_flags` of a received frame: the kernel's queue was not overloaded when the frame left it,
-// so the frame is not shed. No port turns LRO on, so no driver sets this bit.
+// so the frame is not shed. This reuses the LRO bit: no port turns LRO on, so no driver sets it.
 inline constexpr std::uint64_t kQueueHasRoom = RTE_MBUF_F_RX_LRO;
 
 // Whether a queue is over half full although half of its capacity was read since it was last empty.

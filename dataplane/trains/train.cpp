@@ -82,8 +82,9 @@ Train Train::of(std::span<const std::uint8_t> head, std::uint32_t frame_bytes) n
     train.headers_ = train.next_ = headers;
     train.segment_ = segment;
     train.end_ = udp.end;
-    // A single datagram with stray bytes after its message is malformed, and must stay so. A frame
-    // longer than `head` exceeds any single datagram of the port, so it is a GSO batch.
+    // A single datagram with stray bytes after its message is malformed, and must not be split into
+    // valid frames. A frame longer than `head` exceeds any single datagram of the port, so it is a
+    // GSO batch.
     return udp.end > head.size() || train.has_second_message(head) ? train : Train();
 }
 

@@ -31,8 +31,8 @@ class alignas(64) VlanSorter {
     // `port` owns the device, and gets all frames that are not for one of `others`.
     VlanSorter(std::uint16_t port, std::span<const VlanPort> others);
 
-    // Takes at most kBurstMax frames. Before the next call, take() must have left fewer than
-    // kBurstMax for each port.
+    // Takes at most kBurstMax frames. Before calling add() again, call take() until each port has
+    // fewer than kBurstMax frames waiting.
     void add(std::span<rte_mbuf* const> frames) noexcept;
 
     // Removes up to `most` of the oldest frames of a port that has at least `least`. Empty: no port
