@@ -83,7 +83,8 @@ class ShedClassifier {
         return static_cast<ShedClass>(std::countr_zero(recent_ | bit_of(ShedClass::kept)));
     }
 
-    // Call when the backlog is empty. Ends all exemptions, but does not change highest().
+    // Call when the backlog is empty. Forgets which sender and receiver are exempt from shedding.
+    // Does not change highest().
     void restart() noexcept;
 
   private:

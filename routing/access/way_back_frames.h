@@ -36,7 +36,8 @@ namespace posthaste::routing::way_back {
            (flags & (flag::probe | flag::part)) != flag::probe && header.addressing_strategy == 0;
 }
 
-// Whether the frame is the probe with which a caller monitors a provider, or prepares a request.
+// Whether the frame is an empty probe from a caller: a ping that monitors a provider, or a probe
+// that precedes a request.
 [[nodiscard]] inline bool is_ping_of_caller(const WireHeader& header) noexcept {
     constexpr std::uint16_t kPing = flag::probe | flag::want_error;
     return (header.flags & (kPing | flag::part)) == kPing && header.payload_length == 0;

@@ -119,7 +119,7 @@ POSTHASTE_VECTOR_INLINE void scatter(const At& at, const FourWords& words) noexc
     routing::outer::store(at(0), Four{words.a, words.b, words.c, words.d});
 }
 
-// Compares 16 bytes at two places.
+// Whether the 16 bytes at `one(lane)` equal the 16 bytes at `other(lane)`.
 template <typename One, typename Other>
 POSTHASTE_VECTOR_INLINE Flags are_equal(const One& one, const Other& other) noexcept {
     return routing::same_128(routing::load_128(one(0)), routing::load_128(other(0)));

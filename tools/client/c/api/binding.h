@@ -130,7 +130,7 @@ enum binding_kind {
 
 enum {
     RECORD_WANTS_REPLY = 1,
-    RECORD_FOR_ID = 2, /* the message counts in the account FOR_RECEIVE */
+    RECORD_FOR_ID = 2, /* sent to the agent's id and queued for receive calls (FOR_RECEIVE) */
     RECORD_LONG = 4,   /* `start` is the number for ph_binding_long_data() */
     RECORD_UNDELIVERED = 8,
     RECORD_WITHDRAWN = 16, /* the handler for the agent's id was removed after the arrival */

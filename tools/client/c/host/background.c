@@ -324,8 +324,8 @@ static void make_round(struct watch_list* list, uint64_t now) {
     }
 }
 
-/* Visits the connections that are due, and lists the watched ones. Returns the next visit's
- * time. */
+/* Services each connection whose `visit_at` has passed, and fills `list` with the descriptors to
+ * poll. Returns the earliest `visit_at` of all connections. */
 static uint64_t visit_due(struct watch_list* list, uint64_t now) {
     uint64_t next = NEVER;
     list->count = 0;

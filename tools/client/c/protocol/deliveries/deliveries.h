@@ -89,7 +89,8 @@ void leads_due(ph_core* core);
 /* --- sequences.c --- */
 /* Like delivery_send(), but it cuts a batch first. */
 void delivery_dispatch(ph_core* core, struct delivery* delivery, const ph_id* receiver);
-/* Gives the followers of `lead` a new lead, because a policy redirects `lead`. */
+/* Detaches `lead`, the first message of a batch group, because a policy redirects it. The group's
+ * other messages are dispatched with a new first message. */
 void batch_group_dismiss_lead(ph_core* core, struct delivery* lead);
 /* Takes ownership of the delivery, and sends it or queues it in its sequence. False: no memory. */
 bool delivery_start(ph_core* core, struct delivery* delivery);

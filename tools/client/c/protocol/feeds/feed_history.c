@@ -18,7 +18,8 @@ enum {
     REFRAGMENTATIONS_MAX = 7, /* refragmentations of one message; routers accept no more */
 };
 
-/* How long a sent frame stays in the history: normally, and with `has_laggards`. */
+/* How long a sent frame stays in the history: normally, and with `has_laggards`. While such a feed
+ * is unconfirmed or repairing, IDLE_TIMEOUT_MS applies instead. */
 static const uint64_t kKeep = 5000 * MS, kKeepForLaggards = 7000 * MS;
 /* Minimum time between refragmentations of a message, because errors about its previous fragments
  * may arrive this late. */

@@ -46,8 +46,8 @@ static struct survey survey_members(const struct feed* feed, uint64_t position, 
     return survey;
 }
 
-/* Returns the sent frame that contains `position`, or the oldest one for a position below the
- * floor. NULL: the history has no such frame. */
+/* Returns the sent frame that contains `position`, or the oldest retained frame if `position`
+ * precedes the history. NULL: the history has no such frame. */
 static struct sent* frame_with(const struct feed* feed, uint64_t position) {
     const uint64_t number = history_frame_at(feed, position);
     return number < feed->frames ? sent_frame(feed, number) : NULL;

@@ -126,7 +126,7 @@ enum status_reason {
     STATUS_LAZY,           /* the member will probably send an ACK without a poll */
     STATUS_AFTER_SUSPECT,  /* the round tests for a policy drop or a small path MTU */
     STATUS_ENDS_PACED,     /* one status ends a round that the pacer sends in several steps */
-    STATUS_RETRY_OF_ROUND, /* the status that ends a round has just been sent */
+    STATUS_RETRY_OF_ROUND, /* retry the poll that ends a retransmission round, if unanswered */
 };
 
 /* Sets `ask_at`, before which the member gets no further status. */

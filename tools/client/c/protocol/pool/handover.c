@@ -79,7 +79,7 @@ static bool blocks_later_seqs(const ph_core* core, const struct job* job) {
         return is_wanted(job, core->now);
     }
     if (inbox->loans != 0 && job->started_at == inbox->taken_at) {
-        return true; /* the job may still wait among those that the application took last */
+        return true; /* the application took the job in its last batch, and may not have run it */
     }
     /* The handler of an expired request may still run. */
     return core->handover.is_serial &&

@@ -247,7 +247,8 @@ struct query {
     bool is_narrowed;     /* lists only the router's possible choices for a conversation */
     bool asked_again;     /* already sent again after the error unknown-capability */
     bool small;           /* pages are limited to SMALL_PAGE_BYTES */
-    /* FOR_FEED only. Its pages continue from the id `after`; only older routers use `cursor`. */
+    /* The remaining fields are for FOR_FEED queries, which list a feed's subscribers. Each page
+     * starts after the subscriber id in `after`; older routers use `cursor` instead. */
     uint32_t feed_id, pages;
     size_t first_page_bytes; /* 0: the first page is as long as the others */
     ph_id after;

@@ -105,7 +105,7 @@ static unsigned hellos_needed(const struct registration* r, uint64_t now) {
     if (r->router_checks.suspects_loss) {
         return HELLOS_AFTER_LOSS;
     }
-    /* The agent may have left that router because packet loss made it seem silent. */
+    /* The agent may have left the router being checked because packet loss made it seem silent. */
     return measures_loss(r, now) ? HELLOS_TO_RETURN : 1;
 }
 

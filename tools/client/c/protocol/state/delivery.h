@@ -451,8 +451,8 @@ struct search {
     uint32_t gone; /* a digest of the dead providers that may have begun the message; 0: none */
     ph_id candidate;
     uint64_t started_at;
-    /* Flags of the provider query. 0: no provider is asked for the message; the search only chooses
-     * another provider. */
+    /* Flags of the query that lists the providers. If 0, the search does not ask the providers
+     * whether they have the message, and only chooses another provider. */
     uint8_t flags;
 
     enum { NO_RECHECK, RECHECK_DUE, RECHECK_STARTED } recheck; /* second provider query */

@@ -100,7 +100,7 @@ enum {
     LISTED_SILENT = 8,
     LISTED_DRAINING = 16,
     LISTED_STOPPED = 32,
-    LISTED_NOTIFIED = 64, /* the subscriber gets a notice after each outage */
+    LISTED_NOTIFIED = 64, /* its router tells it when publishers may have presumed it dead */
     LISTED_UNAVAILABLE = LISTED_ROUTER_OUT | LISTED_SILENT | LISTED_DRAINING | LISTED_STOPPED,
 };
 

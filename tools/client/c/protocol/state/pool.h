@@ -131,7 +131,7 @@ struct backlog {
     bool has_news;
     uint64_t looked_at, told_at;
     size_t unconfirmed; /* recalled jobs whose callers may not know it */
-    /* When a probe last selected this agent; a request to its id may follow. */
+    /* When this agent last reported a free slot to a probe; a request to its id may follow. */
     uint64_t selected_at;
     uint64_t recalled_at; /* when the last recall arrived */
 };
