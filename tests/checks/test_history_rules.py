@@ -468,6 +468,20 @@ def test_only_an_outage_explains_a_counted_loss(fault, expected):
     assert story.found() == expected
 
 
+@pytest.mark.parametrize("until, expected", [(20.5, ["left out"]), (22.0, [])])
+@pytest.mark.parametrize("cause", ["drain", "refusal"])
+def test_a_drain_or_a_refusal_explains_only_the_losses_of_its_time(cause, until, expected):
+    story = Story("5% loss")
+    story.publish(21.0)
+    story.record.add_line(SUBSCRIBER, 25.0, "missed", "1")
+    subscriber = story.record.process_named(SUBSCRIBER)
+    if cause == "drain":
+        subscriber.drains.append(Span(20.0, until))
+    else:
+        subscriber.states += [(20.0, "lost: unauthorised"), (until, "registered")]
+    assert story.found() == expected
+
+
 @pytest.mark.parametrize("seconds, expected", [(0.1, ["timeout", "untold"]),
                                                (2.1, ["timeout?", "untold?"])])
 def test_a_short_stall_excuses_no_timeout(seconds, expected):

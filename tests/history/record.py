@@ -90,6 +90,7 @@ class Process:
     states: list[tuple[float, str]] = dataclasses.field(default_factory=list)
     calls: list[Call] = dataclasses.field(default_factory=list, repr=False)
     outages: list[Span] = dataclasses.field(default_factory=list)  # of this process alone
+    drains: list[Span] = dataclasses.field(default_factory=list)  # by an operator
     outage_notices: list[float] = dataclasses.field(default_factory=list)
     flushes: list[Flush] = dataclasses.field(default_factory=list)
     # Pub/sub: the messages in order of arrival, the time at which each missed one was counted, and

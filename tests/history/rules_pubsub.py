@@ -98,6 +98,13 @@ class Notices:
         return [(loss, is_notified or self._take(loss)) for loss, is_notified in timely]
 
 
+def refusals_of(process: Process) -> list[Span]:
+    """The times during which no router accepted the agent, for example without its secret."""
+    return [Span(at, min((later for later, state in process.states
+                          if later > at and state == "registered"), default=math.inf))
+            for at, state in process.states if state == "lost: unauthorised"]
+
+
 class PubSub:
     """The verdicts and violations of a record. With `goals`, each loss needs a cause."""
 
@@ -213,7 +220,8 @@ class PubSub:
 
     def _was_repairable(self, call: Call, subscriber: Process) -> bool:
         """Whether both ends ran without an outage for as long as a repair may take. A failover is
-        an outage, while packet loss and a narrow path are not."""
+        an outage, while packet loss and a narrow path are not. Routers send no copies to a
+        subscriber that an operator has drained."""
         played, publisher = self._record.round_at(call.begin), call.sender
         if played is None:
             return False
@@ -225,8 +233,9 @@ class PubSub:
             return False
         if played.name == NO_FAULT:
             return span.end < played.repaired
-        outages = publisher.outages + subscriber.outages + [
+        outages = publisher.outages + subscriber.outages + subscriber.drains + [
             during for during, each in damages(self._record) if sum(each, Damage()) != Damage()]
+        outages += refusals_of(publisher) + refusals_of(subscriber)
         repairing = Span(call.begin, call.end + SETTLE_SECONDS)
         return (subscriber.agent.current and span.end < min(publisher.ended, self._record.end)
                 and not any(each.overlaps(repairing) for each in outages))

@@ -8,6 +8,7 @@ from functools import partial
 
 from history.faults import BRIEF_SECONDS, Kind
 from history.record import Span
+from history.rules_delivery import KNOWN_SECONDS
 from lab.router import AdminError
 from lab.site_faults import Fault
 
@@ -36,7 +37,12 @@ def drain_resident(site: VirtualSite, agents: VirtualProcesses) -> Fault:
     provider = site.lab.dice.choice(
         [each for each in agents.running.values() if each.recorded.agent.capability == WORK])
     command(site, "drain", provider)
-    return Fault(partial(command, site, "undrain", provider))
+    drained_at = site.lab.clock.now()
+
+    def undrain() -> None:
+        command(site, "undrain", provider)
+        provider.recorded.drains.append(Span(drained_at, site.lab.clock.now() + KNOWN_SECONDS))
+    return Fault(undrain)
 
 
 def drain_replica(scenario: Scenario, site: VirtualSite, agents: VirtualProcesses) -> Fault:
