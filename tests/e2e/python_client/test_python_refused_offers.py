@@ -38,7 +38,11 @@ def test_a_refusal_keeps_the_working_offer(hosts: TwoHosts, blocking: bool, text
         await caller.open()
         say((await caller.request("job")).data.decode(), *agent._offers.offered)
         say(*[each.weight for each in await caller.providers("job")])
-        say(len(await caller.providers("left")))
+        import time
+        until = time.monotonic() + 10  # a router publishes a withdrawal up to publish_ms later
+        while (left := await caller.providers("left")) and time.monotonic() < until:
+            pass
+        say(len(left))
         await caller.close()
         """, hosts.router.process.pid) == ["refused", "old job later", "100", "0"]
 
