@@ -9,7 +9,7 @@ import pytest
 from sim.clients.calls import Call
 from sim.clients.mixes import HISTORIES, seeds_in_parts
 from sim.clients.processes import Process, World
-from sim.clients.wire import ACK, HEARTBEAT, REGISTER, tlvs_of, with_tlvs
+from sim.clients.wire import ACK, HEARTBEAT, QUERY, REGISTER, tlvs_of, with_tlvs
 
 NAME, TLV_SINCE, TLV_DEPARTURE, PROBE_WINDOW = "work", 48, 53, 32
 
@@ -83,17 +83,30 @@ def test_a_wide_search_is_paced(core, strategy, is_old_router):
 
 def test_a_search_goes_on_when_the_query_that_it_waits_for_is_abandoned(core):
     with contextlib.closing(Pool(core, 60, 1)) as pool:
-        caller, requests = pool.start("c", delay=0.02), pool.cluster.requests
-        pool.clock.run(1)
-        for _ in range(8):
-            pool.cut(caller.up, 0.05)
-            abandoned, awaited = (caller.call(Call(NAME, timeout=3)) for _ in range(2))
-            requests.clear()
-            assert pool.clock.run(3, lambda: any(TLV_SINCE in each.tlvs for each in requests))
-            caller.cancel(abandoned)
-            pool.settle()
-            assert awaited.outcome == "ok"
-            pool.clock.run(6)  # until the caller no longer probes first
+        caller, lost_queries = pool.callers[0], []
+
+        def lose_first_query(_, datagram):
+            if datagram[3] == QUERY and TLV_SINCE in tlvs_of(datagram) and not lost_queries:
+                lost_queries.append(datagram)
+                return []
+            return None
+
+        def lose_request():
+            pool.cut(caller.up, 0.001)
+            return caller.call(Call(NAME, timeout=3, conversation=len(pool.calls) + 1))
+
+        caller.call(Call(NAME))
+        pool.settle()
+        pool.start("c", [NAME])  # after this change, the router lists all providers
+        pool.clock.run(0.01)
+        pool.script.answers = lose_first_query
+        abandoned = lose_request()
+        assert pool.clock.run(3, lambda: lost_queries)
+        caller.cancel(abandoned)
+        pool.clock.run(0.03)
+        awaited = lose_request()  # its search starts before the first query is retransmitted
+        pool.settle()
+        assert awaited.outcome == "ok"
 
 
 def change_pool(pool, pick, share):
