@@ -342,7 +342,7 @@ TEST(crowd, comes_back_to_a_full_router_like_the_library) {
     twins.run(6'000, Answer{});
     EXPECT_EQ(twins.tally().settled, 1U);
     twins.end();
-    EXPECT_EQ(twins.run(5'000, come_back_in(100)).size(), 5U) << "a cookie, and four tries";
+    EXPECT_EQ(twins.run(5'000, come_back_in(1'500)).size(), 4U) << "a cookie, and the tries of 4 s";
 }
 
 std::optional<Answer> any_answer(std::mt19937& random) {

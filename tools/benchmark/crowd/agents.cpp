@@ -24,7 +24,7 @@ constexpr std::uint64_t kAllRefused = 2'000 * kMs;
 constexpr std::uint64_t kRetryMin = 20 * kMs;
 constexpr std::uint64_t kRetryMax = 30'000 * kMs;
 constexpr std::uint64_t kRetryJitterMax = 250 * kMs;
-constexpr std::uint64_t kClosingWaitMax = 1'000 * kMs;
+constexpr std::uint64_t kLeaving = 4'000 * kMs;
 
 bool may_be_held(const Agent& agent) {
     return agent.asked == Type::register_agent && agent.has_cookie();
@@ -75,6 +75,7 @@ void Agents::end(std::uint32_t index, std::uint64_t now) {
         agent.replaced = false;
         agent.delays = 0;
         set_counted(agent.awaited, true, tally_.awaited);
+        closing_since_[index] = now;
         ask({index, agent, now}, Type::deregister);
     }
 }
@@ -82,6 +83,7 @@ void Agents::end(std::uint32_t index, std::uint64_t now) {
 void Agents::replace(std::uint32_t index, std::uint64_t now) {
     if (Agent& agent = agents_[index]; agent.settled) {
         agent.replaced = true;
+        closing_since_[index] = now;
         ask({index, agent, now}, Type::deregister);
     }
 }
@@ -166,6 +168,7 @@ void Agents::begin(Turn turn) {
 }
 
 void Agents::leave(Turn turn) {
+    closing_since_.erase(turn.index);
     const bool replaced = turn.agent.replaced;
     ++tally_.departures;
     remove(turn);
@@ -328,8 +331,7 @@ void Agents::acknowledged(Turn turn, Type asked, ByteView payload) {
 }
 
 void Agents::deregistered(Turn turn, std::uint64_t retry_at) {
-    if (retry_at != 0 && retry_at <= turn.now + kClosingWaitMax &&
-        ++turn.agent.delays < kDelaysMax) {
+    if (retry_at != 0 && retry_at < closing_since_[turn.index] + kLeaving) {
         repeat_at(turn, Type::deregister, retry_at);
     } else {
         leave(turn);

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "tools/benchmark/crowd/agent.h"
@@ -108,6 +109,7 @@ class Agents {
     Dice dice_;
     std::vector<Agent> agents_;
     std::vector<Proof> proofs_;
+    std::unordered_map<std::uint32_t, std::uint64_t> closing_since_;  // by the index of an agent
     Calendar calendar_;
     Tally tally_;
     std::uint16_t mark_ = 1;
