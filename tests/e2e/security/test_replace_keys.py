@@ -9,6 +9,7 @@ from lab.keyed import Prover, keyed, write_secrets
 from lab.laboratory import client, program
 from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS
+from testkit import releases
 
 LEASE = {"lease_ms": 600_000}
 
@@ -117,12 +118,11 @@ def test_an_operators_drain_outlasts_the_replacement_and_a_new_offer(lab):
     assert network.west.command("show", "agent", agent.id)["state"] == "draining"
 
 
-def test_agents_register_again_after_the_way_back_and_an_upgrade(lab, build, earlier_build):
+@pytest.mark.parametrize("release", releases.cases(["1.3.0"]))
+def test_agents_register_again_after_the_way_back_and_an_upgrade(lab, build, release, request):
+    earlier_build = releases.build_of(release, request)
     network = site(lab, source_check="tag")
     west, agent, receiver = network.west, registered(network), network.registered("a2")
-    west.binary = program(earlier_build, "posthaste")
-    if "--replace" not in west.run("--help").stdout:
-        pytest.skip("the earlier release has no --replace")
     for folder in earlier_build, build:
         west.binary = program(folder, "posthaste")
         replace(west)
