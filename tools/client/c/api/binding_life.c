@@ -75,7 +75,7 @@ void ph_binding_open(const struct binding_settings* settings,
     core->inbox.bytes_max = settings->bytes_max;
     core->inbox.handlers_max = settings->handlers_max != 0 ? settings->handlers_max : SIZE_MAX;
     ph_core_set_queue_timeout(core, queue_timeout_of(settings->queue_timeout));
-    core->room = (struct room){.destination_bytes = SIZE_MAX, .receipts = POSTS_MAX};
+    core->send_limits = (struct send_limits){.destination_bytes = SIZE_MAX, .receipts = POSTS_MAX};
     binding->make_bytes = settings->make_bytes;
     binding->connection.token = settings->token;
     binding->connection.wakes_for_messages = settings->wakes_for_messages;

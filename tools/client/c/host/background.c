@@ -14,7 +14,7 @@ enum { READS_MAX = 8 /* per visit */, FEW_CALLS = 256 };
 static const uint64_t kRound = 50 * MS;
 static const uint64_t kTick = 1 * MS; /* the precision of poll() */
 /* Delay of the visit that checks, after traffic, whether the application still reads the socket. */
-static const uint64_t kLook = 4 * MS;
+static const uint64_t kCheckInterval = 4 * MS;
 /* After output was delayed, the background thread visits the connection every kTick for this long,
  * so that the application's calls need not wake the thread. */
 static const uint64_t kTicksFor = 5 * MS;
@@ -62,8 +62,8 @@ static void plan_visit(struct connection* connection, uint64_t now) {
     uint64_t at = keeps_time ? connection->due_at : NEVER;
     if (now < connection->held_at + kTicksFor || (core->out.blocked && !sleeps)) {
         at = min_u64(at, now + kTick);
-    } else if (now < connection->traffic_at + kLook) {
-        at = min_u64(at, now + kLook);
+    } else if (now < connection->traffic_at + kCheckInterval) {
+        at = min_u64(at, now + kCheckInterval);
     }
     if (!sleeps && has_events(connection, connection->wakes_for_messages)) {
         at = min_u64(at, connection->was_told ? connection->told_at + kRound : now + kTick);

@@ -17,15 +17,15 @@ enum {
 
 static const uint64_t kPeriod = 10 * MS;
 static const uint64_t kFastFor = 50 * MS;
-static const uint64_t kTrial = 20 * MS, kBetweenTrials = 500 * MS;
-static const uint64_t kLanRoundTrip = 1 * MS, kBetweenHeartbeats = 200 * MS;
+static const uint64_t kPaddingTest = 20 * MS, kBetweenPaddingTests = 500 * MS;
+static const uint64_t kLanRtt = 1 * MS, kBetweenHeartbeats = 200 * MS;
 /* How long a link counts as congested. This spans several regular heartbeats, since congestion
  * control empties a queue now and then. */
 static const uint64_t kCongestedFor = 3000 * MS;
 static const uint64_t kLossPeriod = 1000 * MS;
 
 void link_speed_take_rtt(struct link_speed* speed, uint64_t rtt, uint64_t now) {
-    if (rtt < kLanRoundTrip) {
+    if (rtt < kLanRtt) {
         speed->is_nearby = true;
         speed->long_rtts = 0;
     } else if (++speed->long_rtts >= LONG_RTTS) {
@@ -78,10 +78,11 @@ void link_speed_count(struct link_speed* speed, int fd, size_t bytes, uint64_t n
     speed->sent += bytes;
     if (speed->sent >= FAST_BYTES && system_unsent(fd) < QUEUE_BYTES) {
         speed->pads_until = now + kFastFor;
-        speed->trial_at = speed->period_ends = 0;
-    } else if (speed->sent >= BUSY_BYTES && now >= max_u64(speed->trial_at, speed->pads_until) &&
+        speed->padding_test_at = speed->period_ends = 0;
+    } else if (speed->sent >= BUSY_BYTES &&
+               now >= max_u64(speed->padding_test_at, speed->pads_until) &&
                system_unsent(fd) < QUEUE_BYTES) {
-        speed->pads_until = now + kTrial;
-        speed->trial_at = now + kBetweenTrials;
+        speed->pads_until = now + kPaddingTest;
+        speed->padding_test_at = now + kBetweenPaddingTests;
     }
 }

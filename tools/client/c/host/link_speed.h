@@ -13,7 +13,7 @@
 struct link_speed {
     size_t sent; /* bytes sent in the period that ends at `period_ends` */
     uint64_t period_ends;
-    uint64_t pads_until, trial_at;
+    uint64_t pads_until, padding_test_at;
 
     bool is_nearby;     /* the router is on loopback, or the RTT is under 1 ms */
     unsigned long_rtts; /* consecutive RTTs of 1 ms or more */

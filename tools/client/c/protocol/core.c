@@ -65,7 +65,8 @@ ph_core* ph_core_new_with(const ph_options* options,
     quotas_open(&core->quotas);
     inbox_open(&core->inbox);
     callers_open(&core->callers);
-    core->room = (struct room){.destination_bytes = UNACKED_BYTES_MAX, .receipts = SIZE_MAX};
+    core->send_limits =
+        (struct send_limits){.destination_bytes = UNACKED_BYTES_MAX, .receipts = SIZE_MAX};
     paths_open(&core->deliveries);
     arrivals_open(&core->arrivals);
     feeds_open(core);

@@ -53,7 +53,7 @@ const ph_id* agent_open(const char* routers,
     core->inbox.bytes_max = MESSAGE_BYTES_MAX;
     core->inbox.handlers_max = handlers_max;
     ph_core_set_queue_timeout(core, queue_timeout_of(queue_timeout_ms / 1000));
-    core->room = (struct room){.destination_bytes = SIZE_MAX, .receipts = POSTS_MAX};
+    core->send_limits = (struct send_limits){.destination_bytes = SIZE_MAX, .receipts = POSTS_MAX};
     the_agent.connection.core = core;
     core->registration.reachability.suspended_us = suspended_us;
     the_agent.make_bytes = host_result;

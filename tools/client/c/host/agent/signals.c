@@ -10,7 +10,7 @@ enum { KIND_BITS = 2 };
 
 static const uint64_t kValid = 10 * MS; /* cache lifetime; a scan takes about 10 us */
 
-static _Atomic uint64_t last_look; /* time of the last scan; its result is in the low KIND_BITS */
+static _Atomic uint64_t last_scan; /* time of the last scan; its result is in the low KIND_BITS */
 
 /* Signals that the CPU or the thread itself raises, so they cannot arrive during a wait. */
 static bool is_fault(int number) {
@@ -18,7 +18,7 @@ static bool is_fault(int number) {
            number == SIGTRAP || number == SIGSYS || number == SIGABRT;
 }
 
-static unsigned look(uint64_t now) {
+static unsigned scan(uint64_t now) {
     unsigned kinds = 0;
     for (int number = 1; number < NSIG; ++number) {
         struct sigaction action;
@@ -32,17 +32,17 @@ static unsigned look(uint64_t now) {
             kinds |= (flags & SA_RESTART) != 0 ? RESTARTING : INTERRUPTING;
         }
     }
-    atomic_store_explicit(&last_look, now << KIND_BITS | kinds, memory_order_relaxed);
+    atomic_store_explicit(&last_scan, now << KIND_BITS | kinds, memory_order_relaxed);
     return kinds;
 }
 
 unsigned signal_handlers(uint64_t now) {
-    const uint64_t last = atomic_load_explicit(&last_look, memory_order_relaxed);
-    return now < (last >> KIND_BITS) + kValid ? last % (1 << KIND_BITS) : look(now);
+    const uint64_t last = atomic_load_explicit(&last_scan, memory_order_relaxed);
+    return now < (last >> KIND_BITS) + kValid ? last % (1 << KIND_BITS) : scan(now);
 }
 
 bool signal_interrupts(unsigned handlers_before) {
-    const unsigned kinds = look(now_us());
+    const unsigned kinds = scan(now_us());
     /* If no handler is installed now, the one that ran has removed itself, or it was one of the C
      * library's. */
     return ((kinds != 0 ? kinds : handlers_before) & INTERRUPTING) != 0;

@@ -55,9 +55,9 @@ void transfer_end(ph_core* core, struct transfer* transfer) {
     if (transfer != NULL) {
         table_remove(&core->arrivals.transfers, &transfer->entry);
         list_remove(&transfer->by_age);
-        assert(core->arrivals.open_bytes >= transfer->room);
-        core->arrivals.open_bytes -= transfer->room;
-        quota_return(core, transfer->first.sender, TRANSFER_BYTES, weight_of(transfer->room));
+        assert(core->arrivals.open_bytes >= transfer->capacity);
+        core->arrivals.open_bytes -= transfer->capacity;
+        quota_return(core, transfer->first.sender, TRANSFER_BYTES, weight_of(transfer->capacity));
         ph_free(transfer->first.message);
         free(transfer);
     }
@@ -97,7 +97,7 @@ static struct transfer* loser_to(ph_core* core, const struct arrival* arrival, s
             holder->tenant != sender->tenant && quota_exceeds(sender, holder, TRANSFER_BYTES, 0);
         if ((loser == NULL || each->held < loser->held) &&
             (quota_exceeds(
-                 holder, sender, TRANSFER_BYTES, weight_of(each->room) + weight_of(wanted)) ||
+                 holder, sender, TRANSFER_BYTES, weight_of(each->capacity) + weight_of(wanted)) ||
              (may_be_fast && !is_lighter_tenant && trickles(each, core->now)))) {
             loser = each;
         }
@@ -159,7 +159,7 @@ static struct transfer* begin(ph_core* core, struct arrival* arrival) {
     transfer->count = transfer->gap = count;
     transfer->granted = (unsigned)min_u64(FIRST_FRAGMENTS, count);
     transfer->fragment_bytes = fragment_bytes;
-    transfer->room = bytes;
+    transfer->capacity = bytes;
     transfer->asked_at = transfer->begun_at = transfer->progress_at = core->now;
     transfer->wait = kAskAgain;
     table_add(&core->arrivals.transfers, &transfer->entry, arrival->hash);
@@ -173,7 +173,7 @@ static struct transfer* begin(ph_core* core, struct arrival* arrival) {
 static void keep(
     ph_core* core, struct transfer* transfer, const uint8_t* data, size_t bytes, unsigned index) {
     ph_message* const message = transfer->first.message;
-    assert(!has(transfer, index) && index * transfer->fragment_bytes + bytes <= transfer->room);
+    assert(!has(transfer, index) && index * transfer->fragment_bytes + bytes <= transfer->capacity);
     memcpy((uint8_t*)message->data + index * transfer->fragment_bytes, data, bytes);
     transfer->bits[index / 8] |= (uint8_t)(1U << index % 8);
     if (index + 1 == transfer->count) {

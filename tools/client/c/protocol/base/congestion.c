@@ -26,58 +26,58 @@ static const double kFastIncrease = 0.25; /* fraction of the window per RTT, wit
  * loss rate of 2.5 %. */
 static const double kLossWeight = 8;
 
-void trip_sample(struct rtt_estimator* trip, double time, double delay) {
-    time = trip->latest = time > delay ? time - delay : larger(time, 1);
-    trip->late = 0;
-    if (trip->smoothed > 0 && trip->smoothed < larger(kOutage, 8 * time)) {
-        const double difference = time - trip->smoothed;
-        trip->variation += (larger(difference, -difference) - trip->variation) / 4;
-        trip->smoothed += difference / 8;
+void rtt_sample(struct rtt_estimator* rtt, double time, double delay) {
+    time = rtt->latest = time > delay ? time - delay : larger(time, 1);
+    rtt->late = 0;
+    if (rtt->smoothed > 0 && rtt->smoothed < larger(kOutage, 8 * time)) {
+        const double difference = time - rtt->smoothed;
+        rtt->variation += (larger(difference, -difference) - rtt->variation) / 4;
+        rtt->smoothed += difference / 8;
     } else {
-        trip->smoothed = time;
-        trip->variation = time / 2;
+        rtt->smoothed = time;
+        rtt->variation = time / 2;
     }
-    trip->block = trip->count == 0 || time < trip->block ? time : trip->block;
-    trip->least = trip->least <= 0 || time < trip->least ? time : trip->least;
-    if (++trip->count == SAMPLES) {
-        trip->recent = trip->block;
-        trip->count = 0;
-        trip->queued = trip->recent > trip->least + larger(kQueueMin, trip->least / 8);
-    }
-}
-
-void trip_sample_late(struct rtt_estimator* trip, double time, uint64_t now) {
-    if (trip->late <= 0) {
-        trip->late = time;
-        trip->late_at = now;
-    } else if ((double)(now - trip->late_at) >= time) {
-        trip->smoothed = 0;
-        trip_sample(trip, time < trip->late ? time : trip->late, 0);
+    rtt->block = rtt->count == 0 || time < rtt->block ? time : rtt->block;
+    rtt->least = rtt->least <= 0 || time < rtt->least ? time : rtt->least;
+    if (++rtt->count == SAMPLES) {
+        rtt->recent = rtt->block;
+        rtt->count = 0;
+        rtt->queued = rtt->recent > rtt->least + larger(kQueueMin, rtt->least / 8);
     }
 }
 
-uint64_t trip_timeout(const struct rtt_estimator* trip, uint64_t to_router) {
-    if (trip->smoothed <= 0) {
+void rtt_sample_late(struct rtt_estimator* rtt, double time, uint64_t now) {
+    if (rtt->late <= 0) {
+        rtt->late = time;
+        rtt->late_at = now;
+    } else if ((double)(now - rtt->late_at) >= time) {
+        rtt->smoothed = 0;
+        rtt_sample(rtt, time < rtt->late ? time : rtt->late, 0);
+    }
+}
+
+uint64_t rtt_rto(const struct rtt_estimator* rtt, uint64_t to_router) {
+    if (rtt->smoothed <= 0) {
         return max_u64(kFirstTimeout, 3 * to_router);
     }
-    const double estimate = larger(trip->basic ? kBasicWait : TIMEOUT_MIN,
-                                   trip->smoothed + 4 * trip->variation + kAckSlack);
+    const double estimate = larger(rtt->basic ? kBasicWait : TIMEOUT_MIN,
+                                   rtt->smoothed + 4 * rtt->variation + kAckSlack);
     return min_u64((uint64_t)estimate, max_u64(kEstimateMax, 3 * to_router));
 }
 
-uint64_t trip_loss_delay(const struct rtt_estimator* trip) {
-    return (uint64_t)(1.125 * larger(trip->smoothed, trip->latest) +
-                      (trip->basic ? kBasicWait : kAckSlack));
+uint64_t rtt_loss_delay(const struct rtt_estimator* rtt) {
+    return (uint64_t)(1.125 * larger(rtt->smoothed, rtt->latest) +
+                      (rtt->basic ? kBasicWait : kAckSlack));
 }
 
 void window_arrived(struct window* window,
                     uint64_t number,
                     uint64_t next_number,
-                    const struct rtt_estimator* trip) {
+                    const struct rtt_estimator* rtt) {
     ++window->arrived;
     if ((window->limited || window->was_limited) && number >= window->recovery_end &&
         window->size < WINDOW_MAX) {
-        if (trip->queued || window->slow_rounds != 0) {
+        if (rtt->queued || window->slow_rounds != 0) {
             window->size += kIncrease / window->size;
         } else {
             window->size += window->slow_start ? 1 : kFastIncrease;
@@ -107,16 +107,16 @@ static void decrease(struct window* window, double factor, uint64_t next_number)
 void window_lost(struct window* window,
                  uint64_t number,
                  uint64_t next_number,
-                 const struct rtt_estimator* trip) {
+                 const struct rtt_estimator* rtt) {
     if (number < window->recovery_end) {
         return; /* the frame was sent before the last decrease */
     }
     if (++window->lost >= 3 && window->lost > window->size / 10) {
         decrease(window, kDecrease, next_number);
         window->slow_rounds = SLOW_ROUNDS;
-    } else if (trip->queued) { /* shrink by no more than is needed to empty the queue */
+    } else if (rtt->queued) { /* shrink by no more than is needed to empty the queue */
         /* The ratio can exceed 1 if `least` was reset after `recent` was measured. */
-        const double share = trip->least / trip->recent;
+        const double share = rtt->least / rtt->recent;
         decrease(window, share <= 1 ? larger(kDecrease, share) : kDecrease, next_number);
     }
 }

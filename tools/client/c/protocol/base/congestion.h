@@ -23,15 +23,15 @@ struct rtt_estimator {
 };
 
 /* Adds the RTT sample `time`. `delay` is how long the receiver held back the ACK. */
-void trip_sample(struct rtt_estimator* trip, double time, double delay);
+void rtt_sample(struct rtt_estimator* rtt, double time, double delay);
 /* Adds an RTT sample that exceeds the RTO. An outage causes such samples too, since routers hold
  * frames. So the estimate changes only if a frame sent after the first such sample is late too. */
-void trip_sample_late(struct rtt_estimator* trip, double time, uint64_t now);
+void rtt_sample_late(struct rtt_estimator* rtt, double time, uint64_t now);
 /* The RTO: time without an ACK until a frame is retransmitted (RFC 9002, 6.2.1). `to_router` is the
  * RTT to the router. */
-uint64_t trip_timeout(const struct rtt_estimator* trip, uint64_t to_router);
+uint64_t rtt_rto(const struct rtt_estimator* rtt, uint64_t to_router);
 /* The age at which a frame is lost if a later one has arrived (RFC 9002, 6.1.2). */
-uint64_t trip_loss_delay(const struct rtt_estimator* trip);
+uint64_t rtt_loss_delay(const struct rtt_estimator* rtt);
 
 /* Congestion window, in frames. Loss counts as congestion if the RTT shows a queue, or if the loss
  * is heavy. The window then behaves like Reno's, and shares a link with TCP. Without a queue it
@@ -57,11 +57,11 @@ struct overflow {
 void window_arrived(struct window* window,
                     uint64_t number,
                     uint64_t next_number,
-                    const struct rtt_estimator* trip);
+                    const struct rtt_estimator* rtt);
 void window_lost(struct window* window,
                  uint64_t number,
                  uint64_t next_number,
-                 const struct rtt_estimator* trip);
+                 const struct rtt_estimator* rtt);
 /* Returns to slow start with at most `size` frames, because the path may have changed. */
 void window_restart(struct window* window, double size);
 

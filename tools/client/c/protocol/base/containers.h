@@ -104,16 +104,16 @@ static inline struct entry* table_find_number(const struct table* table, uint64_
 /* timer_set() only moves a timer to an earlier time. If a timer fires before its owner's current
  * deadline, the owner sets it again. So postponing a deadline on every frame costs nothing. */
 struct timer {
-    uint64_t at;         /* expiry time; NEVER if not set */
-    size_t index;        /* position in timers.heap */
-    struct link in_line; /* node in timers.line, if the timer is not in the heap */
-    bool of_path;        /* the owner is a path, not a delivery */
+    uint64_t at;           /* expiry time; NEVER if not set */
+    size_t index;          /* position in timers.heap */
+    struct link in_sorted; /* node in timers.sorted, if the timer is not in the heap */
+    bool of_path;          /* the owner is a path, not a delivery */
 };
 
 /* Most timers are message deadlines, each later than the one before. These are appended to the
- * sorted list `line`, which costs no search. The others are in a heap. */
+ * list `sorted`, which costs no search. The others are in a heap. */
 struct timers {
-    struct link line; /* needs list_clear() */
+    struct link sorted; /* needs list_clear() */
     struct timer** heap;
     size_t count, members, size;
 };

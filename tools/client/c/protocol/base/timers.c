@@ -16,7 +16,7 @@ bool timer_open(struct timers* timers, struct timer* timer) {
     }
     ++timers->members;
     timer->at = NEVER;
-    timer->in_line = (struct link){NULL, NULL};
+    timer->in_sorted = (struct link){NULL, NULL};
     return true;
 }
 
@@ -43,8 +43,8 @@ static void sift(struct timers* timers, struct timer* timer, size_t index) {
 }
 
 static void unset(struct timers* timers, struct timer* timer) {
-    if (is_listed(&timer->in_line)) {
-        list_remove(&timer->in_line);
+    if (is_listed(&timer->in_sorted)) {
+        list_remove(&timer->in_sorted);
     } else if (timer->at != NEVER) {
         struct timer* const last = timers->heap[--timers->count];
         if (last != timer) {
@@ -60,19 +60,20 @@ void timer_close(struct timers* timers, struct timer* timer) {
     --timers->members;
 }
 
-static struct timer* in_line(const struct link* link) {
-    return CONTAINER_OF(link, struct timer, in_line);
+static struct timer* in_sorted(const struct link* link) {
+    return CONTAINER_OF(link, struct timer, in_sorted);
 }
 
 void timer_set(struct timers* timers, struct timer* timer, uint64_t at) {
     if (at >= timer->at) {
         return;
     }
-    const bool in_heap = timer->at != NEVER && !is_listed(&timer->in_line);
-    list_remove(&timer->in_line);
+    const bool in_heap = timer->at != NEVER && !is_listed(&timer->in_sorted);
+    list_remove(&timer->in_sorted);
     timer->at = at;
-    if (!in_heap && (list_is_empty(&timers->line) || in_line(timers->line.previous)->at <= at)) {
-        list_append(&timers->line, &timer->in_line);
+    if (!in_heap &&
+        (list_is_empty(&timers->sorted) || in_sorted(timers->sorted.previous)->at <= at)) {
+        list_append(&timers->sorted, &timer->in_sorted);
     } else {
         assert(in_heap ? timers->heap[timer->index] == timer : timers->count < timers->members);
         sift(timers, timer, in_heap ? timer->index : timers->count++);
@@ -81,7 +82,8 @@ void timer_set(struct timers* timers, struct timer* timer, uint64_t at) {
 
 /* The earliest timer, or NULL if none is set. */
 static struct timer* first_of(const struct timers* timers) {
-    struct timer* const front = list_is_empty(&timers->line) ? NULL : in_line(timers->line.next);
+    struct timer* const front =
+        list_is_empty(&timers->sorted) ? NULL : in_sorted(timers->sorted.next);
     return timers->count != 0 && (front == NULL || timers->heap[0]->at < front->at)
                ? timers->heap[0]
                : front;

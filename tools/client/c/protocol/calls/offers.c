@@ -61,7 +61,7 @@ ph_error ph_core_drain(ph_core* core, uint64_t now) {
     if (error != PH_OK) {
         return error;
     }
-    core->offers.draining = core->backlog.needs_look = true;
+    core->offers.draining = core->backlog.needs_check = true;
     return queue_change(core, &(struct offer_change){.kind = CHANGE_FINAL}, now);
 }
 

@@ -391,8 +391,9 @@ bool has_room_for(ph_core* core, const ph_address* to) {
     const struct path* const path = path_find(core, &to->id);
     const size_t held = path != NULL ? path->bytes : 0, all = core->deliveries.own_bytes;
     return !core->out.blocked && feeds_have_room(core, to) &&
-           held <= core->room.destination_bytes &&
-           ((all <= ALL_UNACKED_BYTES_MAX && core->receipts.unawaited < core->room.receipts) ||
+           held <= core->send_limits.destination_bytes &&
+           ((all <= ALL_UNACKED_BYTES_MAX &&
+             core->receipts.unawaited < core->send_limits.receipts) ||
             (held < LITTLE && all <= ALL_UNACKED_BYTES_MAX + ALL_UNACKED_BYTES_MAX / 4));
 }
 

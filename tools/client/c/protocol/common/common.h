@@ -18,7 +18,7 @@ uint64_t next_ticket(ph_core* core);
  * retry together. */
 uint64_t jitter(ph_core* core, uint64_t time);
 /* A random time between 0 and `time`. */
-uint64_t share_of(ph_core* core, uint64_t time);
+uint64_t random_below(ph_core* core, uint64_t time);
 
 /* --- output.c --- */
 /* Queues a frame from this agent for sending. Without `data`, its payload is zeros. False: no
@@ -165,7 +165,7 @@ struct stored_list inbox_take_all(ph_core* core);
 
 /* --- jobs.c --- */
 
-enum { CALLERS_LOOK_MS = 100 };
+enum { CALLERS_CHECK_MS = 100 };
 /* Creates the job for an accepted request. NULL: no memory. */
 struct job* job_add(ph_core* core,
                     struct path* caller,

@@ -61,10 +61,10 @@ const struct job* queue_head(const struct sender* caller, unsigned account) {
 }
 
 /* Whether requests start at 1,000 per second or more. Starts since the last periodic queue check
- * (`looked_at`) count too, since the ACKs of a burst are sent before the next check. */
+ * (`checked_at`) count too, since the ACKs of a burst are sent before the next check. */
 static bool is_fast_queue(const struct backlog* all, uint64_t now) {
-    return (all->moves_fast && now < all->looked_at + QUEUED_MS * MS) ||
-           (all->started > 1 && all->started * MS >= now - all->looked_at);
+    return (all->moves_fast && now < all->checked_at + QUEUED_MS * MS) ||
+           (all->started > 1 && all->started * MS >= now - all->checked_at);
 }
 
 uint64_t queue_status(const ph_core* core, const struct sender* caller) {

@@ -155,7 +155,7 @@ struct job* job_add(ph_core* core,
         if (!is_listed(&job->caller->calling)) {
             list_append(&core->callers.all, &job->caller->calling);
         }
-        core->callers.look_at = min_u64(core->callers.look_at, core->now + CALLERS_LOOK_MS * MS);
+        core->callers.check_at = min_u64(core->callers.check_at, core->now + CALLERS_CHECK_MS * MS);
     }
     return job;
 }

@@ -53,6 +53,6 @@ uint64_t jitter(ph_core* core, uint64_t time) {
     return time - time * (random_id(core) % 256) / 1024;
 }
 
-uint64_t share_of(ph_core* core, uint64_t time) {
+uint64_t random_below(ph_core* core, uint64_t time) {
     return time * (random_id(core) % 1024) / 1024;
 }

@@ -44,7 +44,7 @@ bool inbox_admits(ph_core* core,
 
 /* --- turns --- */
 
-static void line_up(ph_core* core, struct sender* sender, unsigned account) {
+static void join_round(ph_core* core, struct sender* sender, unsigned account) {
     struct account* const all = &core->inbox.account[account];
     struct tenant* const tenant = sender->tenant;
     if (sender->waiting[account].first == NULL || is_listed(&sender->in_round[account])) {
@@ -82,8 +82,8 @@ void inbox_set_tenant(ph_core* core, struct sender* sender, const char* name, si
         step_out(core, sender, FOR_HANDLERS);
         step_out(core, sender, FOR_RECEIVE);
         sender_join(core, sender, name, bytes);
-        line_up(core, sender, FOR_HANDLERS);
-        line_up(core, sender, FOR_RECEIVE);
+        join_round(core, sender, FOR_HANDLERS);
+        join_round(core, sender, FOR_RECEIVE);
     }
 }
 
@@ -106,7 +106,7 @@ void inbox_add(ph_core* core, struct sender* sender, struct stored_list* message
         job_set_stage(core, block->job, JOB_QUEUED);
     }
     stored_append(&sender->waiting[account], messages);
-    line_up(core, sender, account);
+    join_round(core, sender, account);
 }
 
 /* An application without a handler limit that has found ph_fd() readable must still find a message,

@@ -7,7 +7,7 @@
 #include "protocol/transport/transport.h"
 
 /* The interval between checks for overdue leads. */
-static const uint64_t kLeadLook = 25 * MS;
+static const uint64_t kLeadCheckInterval = 25 * MS;
 /* A lead is overdue after the longer of this time and two RTOs. Its followers are then sent
  * individually. */
 static const uint64_t kOverdue = 100 * MS;
@@ -155,7 +155,7 @@ static void send_lead(ph_core* core, struct delivery* batch) {
         lead->batching.partner = followers;
         followers->batching.partner = lead;
         list_append(&all->leads, &lead->batching.leading);
-        all->leads_look_at = min_u64(all->leads_look_at, core->now + kLeadLook);
+        all->leads_check_at = min_u64(all->leads_check_at, core->now + kLeadCheckInterval);
     }
     /* Name the capability in the frame, since a router's error that asks for the name may be
      * lost. */
@@ -226,7 +226,7 @@ struct delivery* batch_group_separate(struct delivery* delivery) {
 
 /* Releases the followers of an overdue lead. No batch group starts while a lead is overdue, so a
  * silent provider still gets its share of the stream. */
-static void look_at_lead(ph_core* core, struct delivery* lead) {
+static void check_lead(ph_core* core, struct delivery* lead) {
     struct delivery* const followers = lead->batching.partner;
     struct path* const origin = lead->origin;
     assert(lead->batching.state == LEAD && followers->state == WAITING);
@@ -256,14 +256,14 @@ static void look_at_lead(ph_core* core, struct delivery* lead) {
 
 void leads_due(ph_core* core) {
     struct deliveries* const all = &core->deliveries;
-    if (core->now >= all->leads_look_at) {
+    if (core->now >= all->leads_check_at) {
         struct link waiting;
         list_clear(&waiting);
         list_append_all(&waiting, &all->leads);
         for (struct link* at; (at = list_take(&waiting)) != NULL;) {
             list_append(&all->leads, at);
-            look_at_lead(core, CONTAINER_OF(at, struct delivery, batching.leading));
+            check_lead(core, CONTAINER_OF(at, struct delivery, batching.leading));
         }
-        all->leads_look_at = list_is_empty(&all->leads) ? NEVER : core->now + kLeadLook;
+        all->leads_check_at = list_is_empty(&all->leads) ? NEVER : core->now + kLeadCheckInterval;
     }
 }

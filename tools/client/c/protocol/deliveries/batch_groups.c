@@ -89,7 +89,7 @@ static bool has_late_lead(const struct path* origin, uint64_t now) {
     const uint64_t sent_at =
         CONTAINER_OF(origin->deliveries.next, struct delivery, route.in_path)->copies.first_at;
     const uint64_t wait = origin->flow.leads < LONG_STREAM ? kLeadIsLate : kLeadOfLongStreamIsLate;
-    return sent_at != 0 && now > sent_at + wait + 2 * (uint64_t)origin->trip.smoothed;
+    return sent_at != 0 && now > sent_at + wait + 2 * (uint64_t)origin->rtt.smoothed;
 }
 
 /* The most messages for a group that starts now; 0: start no group. */

@@ -3,7 +3,7 @@
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 
-enum { LOOKS_MAX = 16 }; /* jobs examined per search for one to end or unblock */
+enum { EXAMINED_MAX = 16 }; /* jobs examined per search for one to end or unblock */
 
 static const uint64_t kSilent = CALLER_SILENT_MS * MS;
 /* A caller that is silent for this long has missed its ping, due every 0.5 s, and is pinged. */
@@ -27,7 +27,7 @@ static const uint64_t kOutage = 3000 * MS;
 void callers_open(struct callers* all) {
     list_clear(&all->all);
     list_clear(&all->blocked);
-    all->look_at = NEVER;
+    all->check_at = NEVER;
 }
 
 /* --- callers that have died --- */
@@ -107,7 +107,8 @@ static struct job* stalled_of_heaviest(const ph_core* core) {
             heaviest == NULL || quota_exceeds(each, heaviest, REPLY_BYTES, 1) ? each : heaviest;
     }
     const struct link* at = heaviest != NULL ? heaviest->owed.next : NULL;
-    for (unsigned i = 0; at != NULL && at != &heaviest->owed && i < LOOKS_MAX; ++i, at = at->next) {
+    for (unsigned i = 0; at != NULL && at != &heaviest->owed && i < EXAMINED_MAX;
+         ++i, at = at->next) {
         struct job* const job = CONTAINER_OF(at, struct job, owed);
         if (!job->abandoned && is_stalled(core, job, 0)) {
             return job;
@@ -165,14 +166,14 @@ static uint64_t blocked_due(ph_core* core) {
         (core->inbox.handlers_max != SIZE_MAX && !all_handlers_run(core))) {
         return NEVER;
     }
-    const uint64_t look_at = max_u64(all->blocked_look_at, inbox->taken_at + kHeldUp);
-    if (core->now < look_at) {
-        return look_at;
+    const uint64_t check_at = max_u64(all->blocked_check_at, inbox->taken_at + kHeldUp);
+    if (core->now < check_at) {
+        return check_at;
     }
     uint64_t next = NEVER;
-    all->blocked_look_at = core->now + kHeldUp;
+    all->blocked_check_at = core->now + kHeldUp;
     struct link* at = all->blocked.next;
-    for (unsigned i = 0; at != &all->blocked && i < LOOKS_MAX; at = at->next) {
+    for (unsigned i = 0; at != &all->blocked && i < EXAMINED_MAX; at = at->next) {
         struct job* const job = CONTAINER_OF(at, struct job, blocked);
         i += job->holds_up ? 1 : 0;
         if (job->holds_up && inbox_has_others(core, job->caller)) {
@@ -185,7 +186,7 @@ static uint64_t blocked_due(ph_core* core) {
     return next;
 }
 
-static void look_at_all(ph_core* core) {
+static void check_all(ph_core* core) {
     struct callers* const all = &core->callers;
     bool has_work = false;
     for (struct link *at = all->all.next, *next; at != &all->all; at = next) {
@@ -205,15 +206,15 @@ static void look_at_all(ph_core* core) {
             job_wake(core, job);
         }
     }
-    all->look_at = has_work ? core->now + CALLERS_LOOK_MS * MS : NEVER;
+    all->check_at = has_work ? core->now + CALLERS_CHECK_MS * MS : NEVER;
 }
 
 uint64_t callers_due(ph_core* core) {
     if (core->ended) {
         return NEVER;
     }
-    if (core->now >= core->callers.look_at) {
-        look_at_all(core);
+    if (core->now >= core->callers.check_at) {
+        check_all(core);
     }
-    return min_u64(core->callers.look_at, blocked_due(core));
+    return min_u64(core->callers.check_at, blocked_due(core));
 }

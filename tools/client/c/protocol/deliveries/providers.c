@@ -38,8 +38,8 @@ void delivery_bind(ph_core* core, struct delivery* delivery, struct path* peer) 
         size_lower(core, before, peer->sizing.datagram_bytes);
     }
     leave_path(core, delivery);
-    if (peer->trip.smoothed <= 0 && before->trip.smoothed > 0) {
-        trip_sample(&peer->trip, before->trip.smoothed, 0);
+    if (peer->rtt.smoothed <= 0 && before->rtt.smoothed > 0) {
+        rtt_sample(&peer->rtt, before->rtt.smoothed, 0);
     }
     delivery->route.kind = DIRECT;
     join_path(delivery, peer);

@@ -145,6 +145,6 @@ uint64_t deliveries_due(ph_core* core) {
     }
     delete_all(&all->ended);
     paths_tidy(core);
-    all->due_at = min_u64(timers_first_at(&all->timers), all->leads_look_at);
+    all->due_at = min_u64(timers_first_at(&all->timers), all->leads_check_at);
     return all->due_at;
 }

@@ -124,9 +124,9 @@ static void taken(ph_core* core, struct delivery* delivery, const struct ack* r)
     } else if (r->peer->basic && delivery->state == RETRANSMITTING) {
         count_loss(delivery);
     } else if (delivery->state == RETAINED && r->delay < (uint64_t)UINT16_MAX * DELAY_UNIT) {
-        trip_sample(&delivery->path->trip,
-                    (double)(core->now - delivery->copies.first_at),
-                    (double)r->delay);
+        rtt_sample(&delivery->path->rtt,
+                   (double)(core->now - delivery->copies.first_at),
+                   (double)r->delay);
     }
     if (is_redirected(delivery) && delivery->redirect.has_previous &&
         !same_id(&delivery->redirect.previous, &r->peer->id)) {
@@ -161,7 +161,7 @@ void acks_take_reply(ph_core* core,
         pool_replied(core, request, peer);
     }
     if (request->state != WAITING) {
-        request->path->trip.basic = peer->basic;
+        request->path->rtt.basic = peer->basic;
         heard(core, request, true);
         outage_note_ack(core, request, peer);
         fragments_arrived(core, request, NULL, 1, NEVER);
@@ -421,7 +421,7 @@ static void basic(ph_core* core, struct path* peer, const uint8_t* ack) {
             /* A basic receiver also asks for fragments that are still in flight. */
             struct fragment* const fragment = &delivery->fragments.each[i];
             if (fragment->path != NULL &&
-                (double)(core->now - fragment->at) >= peer->trip.smoothed) {
+                (double)(core->now - fragment->at) >= peer->rtt.smoothed) {
                 fragment_lost(core, fragment);
             }
             fill_gap(core, delivery, i);

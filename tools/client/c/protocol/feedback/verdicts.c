@@ -33,13 +33,13 @@ static void close_other_copies(const ph_core* core,
         attempt = attempt < ATTEMPT_MAX ? attempt + 1 : 2;
         close_attempt(delivery, attempt);
     }
-    uint64_t standing = 0;
+    uint64_t state = 0;
     const bool only_copy = attempt_of(error) == 0 && delivery->fragments.count > 1 &&
                            !delivery->fragments.resent && !delivery->path->basic;
     const bool all_judged =
-        time_in(error, TLV_STANDING, &standing) &&
+        time_in(error, TLV_STANDING, &state) &&
         delivery->copies.first_at >
-            max_u64(core->now - min_u64(core->now, standing), core->registration.joined_at);
+            max_u64(core->now - min_u64(core->now, state), core->registration.joined_at);
     if (delivery->state != OUT_OF_ORDER && (attempt_of(error) == 1 || only_copy || all_judged)) {
         delivery->copies.open = 0;
     }

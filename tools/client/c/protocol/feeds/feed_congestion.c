@@ -41,7 +41,7 @@ void congestion_count_round(ph_core* core,
 static unsigned count_until(const struct feed* feed, struct member* member, uint64_t until) {
     const uint64_t from = member->counted;
     member->counted = max_u64(from, min_u64(until, feed->unsent.position));
-    return member->listed && member->standing == KEEPS_UP && member->lead == 0
+    return member->listed && member->state == KEEPS_UP && member->lead == 0
                ? frames_between(feed, from, member->counted)
                : 0;
 }

@@ -219,8 +219,8 @@ static void take_available(ph_core* core, struct feed* feed, struct member* memb
         member->stuck = min_u64(member->stuck, LEAVE_BEHIND_MS * MS);
         feed->progress_at = now;
     }
-    if (member->standing == HAS_LEFT && member->extended && feed->listed_frames > member->frame) {
-        member->standing = UNHEARD; /* the agent may have subscribed again */
+    if (member->state == HAS_LEFT && member->extended && feed->listed_frames > member->frame) {
+        member->state = UNCONFIRMED; /* the agent may have subscribed again */
         member->is_original = false;
     }
     feed->listed_count += !member->listed;
@@ -248,7 +248,7 @@ static bool take_subscriber(ph_core* core, struct feed* feed, const struct subsc
     }
     /* A restarted router does not know that a client is extended until the client registers
      * again. */
-    member->extended = extended || (member->extended && member->standing != UNHEARD);
+    member->extended = extended || (member->extended && member->state != UNCONFIRMED);
     member->is_notified = is_notified;
     /* A subscriber listed as silent has not changed its offers in the kSilence before `changed_at`,
      * so its offer may be known to predate the feed. */
@@ -273,7 +273,7 @@ static void forget_absent(ph_core* core, struct feed* feed) {
         if (!member->listed && !member->is_notified && is_unconfirmed(feed, member)) {
             feed->watch_until = feed->sent_at + kWatch;
         }
-        const bool follows = member->standing == KEEPS_UP || member->standing == LEFT_BEHIND;
+        const bool follows = member->state == KEEPS_UP || member->state == LEFT_BEHIND;
         if (member->expected_until != 0 ||
             (follows && core->now < add_saturating(member->absent_at, kForget))) {
             feed->members[kept++] = *member;

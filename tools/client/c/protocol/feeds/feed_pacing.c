@@ -4,7 +4,7 @@
 #include "protocol/feeds/feeds.h"
 
 /* Limit on the bypassed members of a feed, because each needs its own retransmissions. */
-enum { PASSED_MAX = 64 };
+enum { BYPASSED_MAX = 64 };
 
 /* A member's `blame` decays at this multiple of the elapsed time, so the member may keep most
  * others idle for three quarters of the time without being bypassed. */
@@ -18,9 +18,9 @@ static const uint64_t kOnTime = 5 * MS;
 
 /* How the members in the state KEEPS_UP have delayed the feed since `feed->reviewed_at`. */
 struct waits {
-    /* Numbers of members. `passed` are bypassed, and `pacing` are the rest. Among those, `holding`
-     * have a full window, and `idle` use at most a fifth of theirs. */
-    size_t pacing, holding, idle, passed;
+    /* Numbers of members. `bypassed` are bypassed, and `pacing` are the rest. Among those,
+     * `holding` have a full window, and `idle` use at most a fifth of theirs. */
+    size_t pacing, holding, idle, bypassed;
     uint64_t elapsed;
     uint64_t blocked; /* the part of `elapsed` in which windows blocked queued messages */
     /* How long one member may block the feed before it is bypassed. */
@@ -28,7 +28,7 @@ struct waits {
 };
 
 static bool counts(const struct feed* feed, const struct member* member) {
-    return member->standing == KEEPS_UP && may_listen(feed, member);
+    return member->state == KEEPS_UP && may_listen(feed, member);
 }
 
 static struct waits count_waits(const struct feed* feed, uint64_t now) {
@@ -42,8 +42,8 @@ static struct waits count_waits(const struct feed* feed, uint64_t now) {
     }
     for (size_t i = 0; i < feed->member_count; ++i) {
         const struct member* const member = &feed->members[i];
-        if (counts(feed, member) && member->lead == PASSED) {
-            ++waits.passed;
+        if (counts(feed, member) && member->lead == BYPASSED) {
+            ++waits.bypassed;
         } else if (counts(feed, member)) {
             ++waits.pacing;
             waits.holding += member->limit <= feed->frames;
@@ -83,9 +83,9 @@ static void review_lead(const ph_core* core,
         member->has_filled = true;
     } else if (member->lead == 0 && lacks >= window && feed->queued != 0 &&
                core->now >= member->narrow_until && waits->holding < waits->pacing &&
-               waits->holding + waits->passed <= PASSED_MAX &&
+               waits->holding + waits->bypassed <= BYPASSED_MAX &&
                history_has_room(core, feed, member->frame)) {
-        member->lead = grace == 0 ? PASSED : 0;
+        member->lead = grace == 0 ? BYPASSED : 0;
         *next = min_u64(*next, core->now + max_u64(grace, MS));
     }
 }
@@ -95,7 +95,7 @@ static void follow_member(struct feed* feed, struct member* member) {
     feed->needed = min_u64(feed->needed, member->frame);
     member->limit = add_saturating(member->frame + allowed, member->lead);
     member->idle_until = member->frame + allowed / 5;
-    if (member->lead != PASSED) {
+    if (member->lead != BYPASSED) {
         feed->window =
             feed->pacing++ == 0 ? member->window : (unsigned)min_u64(feed->window, member->window);
         feed->holding_back += member->limit <= feed->frames;
@@ -144,9 +144,9 @@ void member_confirms(struct member* member, uint64_t frames) {
     member->growth += (unsigned)min_u64(frames, FEED_WINDOW_MAX);
     member->window =
         (unsigned)min_u64(min_u64(member->window + member->growth / each, FEED_WINDOW_MAX),
-                          max_u64(member->window, 2 * (uint64_t)member->room));
+                          max_u64(member->window, 2 * (uint64_t)member->receive_window));
     member->growth %= each;
-    if (member->lead != 0 && member->lead != PASSED) {
+    if (member->lead != 0 && member->lead != BYPASSED) {
         /* While the member catches up, the feed advances at half the member's speed. Otherwise the
          * member would get every frame twice indefinitely. */
         member->lead -= min_u64(member->lead, (frames + 1) / 2);
@@ -157,7 +157,7 @@ void member_confirms(struct member* member, uint64_t frames) {
 }
 
 void member_loses(const struct feed* feed, struct member* member) {
-    member->window =
-        (unsigned)max_u64(FEED_WINDOW_MIN, min_u64(member->window, member->room) * 7 / 10);
+    member->window = (unsigned)max_u64(FEED_WINDOW_MIN,
+                                       min_u64(member->window, member->receive_window) * 7 / 10);
     member->recovery = feed->unsent.position;
 }

@@ -36,7 +36,7 @@ static struct survey survey_members(const struct feed* feed, uint64_t position, 
     struct survey survey = {0};
     for (size_t i = 0; i < feed->member_count; i += (feed->member_count - 1) / SAMPLE_MAX + 1) {
         const struct member* const each = &feed->members[i];
-        if (each->listed && (each->standing == KEEPS_UP || each->standing == LEFT_BEHIND)) {
+        if (each->listed && (each->state == KEEPS_UP || each->state == LEFT_BEHIND)) {
             ++survey.sampled;
             survey.have += each->next > position;
             survey.miss +=
@@ -75,7 +75,7 @@ bool sharing_holds_back(const ph_core* core, const struct feed* feed) {
     size_t waiting = 0;
     for (size_t i = 0; i < feed->member_count; ++i) {
         const struct member* const each = &feed->members[i];
-        waiting += each->listed && each->room != 0 && has_gap(each, core->now);
+        waiting += each->listed && each->receive_window != 0 && has_gap(each, core->now);
     }
     return waiting > 1 + feed->listed_count / 8;
 }
@@ -129,7 +129,7 @@ uint64_t sharing_decide(ph_core* core, struct feed* feed, struct member* member)
         survey.have == 0 && survey.sampled > 1 && core->now >= frame->at + LAZY_MS * MS;
     const size_t quorum = !congested ? 3 + survey.sampled / 8 : nobody_has_it ? 1 : 2;
     /* The backlog of a few slow members must not burden the fast ones. */
-    const bool is_laggard = (member->lead != 0 || member->standing != KEEPS_UP) && !congested &&
+    const bool is_laggard = (member->lead != 0 || member->state != KEEPS_UP) && !congested &&
                             survey.have >= survey.miss &&
                             feed->frames - member->frame > FEED_WINDOW_MAX / 4;
     /* A loss after the router's fan-out may be on a downlink that members share. A retransmission

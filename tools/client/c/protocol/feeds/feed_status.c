@@ -16,7 +16,7 @@ static uint64_t status_time(ph_core* core,
         case STATUS_RETRY:
             return now + member->wait + queueing_delay(core);
         case STATUS_OVER_BUDGET: /* a random wait gives each member the same chance */
-            return now + MS + share_of(core, POLL_MAX_MS * MS);
+            return now + MS + random_below(core, POLL_MAX_MS * MS);
         case STATUS_GAP_AWAITED:
             return now + response_time(core, feed, member);
         case STATUS_LAZY:
@@ -84,7 +84,7 @@ void status_ask(ph_core* core,
         start_of_frame(feed, history_frame_since(feed, core->now + 1 - min_u64(core->now, MS)));
     /* A new process with the member's id inherits the member's position, but must not count the
      * messages that the old process lost as missed. */
-    const bool has_start = member->standing != UNHEARD && !member->is_placing &&
+    const bool has_start = member->state != UNCONFIRMED && !member->is_placing &&
                            (member->wants_start || member->next >= floor_of(feed));
     const uint64_t start = has_start ? member->next : NEVER;
     send_status(
@@ -93,9 +93,9 @@ void status_ask(ph_core* core,
 
 void status_end(ph_core* core, const struct feed* feed, const struct member* member) {
     const uint64_t end = position_of(feed->messages);
-    if ((member->standing == KEEPS_UP || member->standing == LEFT_BEHIND) && member->next < end) {
+    if ((member->state == KEEPS_UP || member->state == LEFT_BEHIND) && member->next < end) {
         send_status(core, feed, member, (uint64_t[]){member->next, end, end, 0}, 0);
-    } else if (member->standing == UNHEARD && member->is_original) {
+    } else if (member->state == UNCONFIRMED && member->is_original) {
         send_status(core, feed, member, (uint64_t[]){0, end, end, 0}, 0);
     }
 }

@@ -88,7 +88,7 @@ static bool ask_when_due(
 /* Whether a router's fan-out limit may have excluded this subscriber. Polling it would evade the
  * limit, and the application has already been told. */
 static bool may_be_left_out(const struct feed* feed, const struct member* member) {
-    return member->standing == UNHEARD && feed->sent_at < feed->tells_at;
+    return member->state == UNCONFIRMED && feed->sent_at < feed->tells_at;
 }
 
 static void count_awaited(const struct feed* feed,
@@ -105,21 +105,21 @@ static void count_awaited(const struct feed* feed,
 /* Reviews a subscriber that has sent no ACK. A basic client may pass any frame to its application,
  * so a subscriber not listed as extended is polled only after a fragmented message, whose fragments
  * that application has received as well. */
-static void review_unheard(ph_core* core,
-                           struct feed* feed,
-                           struct member* member,
-                           struct review* review) {
+static void review_unconfirmed(ph_core* core,
+                               struct feed* feed,
+                               struct member* member,
+                               struct review* review) {
     const bool may_overflow = feed->frames > SOCKET_FRAMES;
     const uint64_t until =
-        member->since + (uint64_t)(may_overflow ? LEAVE_BEHIND_MS : UNHEARD_MS) * MS;
+        member->since + (uint64_t)(may_overflow ? LEAVE_BEHIND_MS : UNCONFIRMED_MS) * MS;
     const uint64_t ask_at = max_u64(member->ask_at, member->since + 2 * timeout_for(feed, member));
     feed->has_laggards = true;
     if (!member->listed) {
         return;
     }
-    ++feed->unheard;
+    ++feed->unconfirmed_members;
     feed->basic += member->extended ? 0 : 1;
-    feed->unheard_at = max_u64(feed->unheard_at, member->since);
+    feed->unconfirmed_listed_at = max_u64(feed->unconfirmed_listed_at, member->since);
     if (member->extended && !may_be_left_out(feed, member)) {
         ask_when_due(core, feed, member, ask_at, review);
         return;
@@ -146,15 +146,15 @@ static void count_delays(const struct feed* feed,
     const uint64_t tolerated = (TOLERATED_MS - QUIET_MS) * MS + timeout_for(feed, member);
     member->stuck = behind && member->was_behind ? member->stuck + review->elapsed : 0;
     member->was_behind = behind;
-    if (member->standing == KEEPS_UP && holds_back && review->others_wait &&
+    if (member->state == KEEPS_UP && holds_back && review->others_wait &&
         review->now > feed->sent_at + tolerated) {
         member->debt += min_u64(review->elapsed, review->now - feed->sent_at - tolerated);
-        member->standing = member->debt < LEAVE_BEHIND_MS * MS ? KEEPS_UP : LEFT_BEHIND;
+        member->state = member->debt < LEAVE_BEHIND_MS * MS ? KEEPS_UP : LEFT_BEHIND;
     } else {
         member->debt -= min_u64(member->debt, review->elapsed / 10);
     }
     if (member->stuck >= LEAVE_BEHIND_MS * MS || member->absent_at != NEVER) {
-        member->standing = LEFT_BEHIND;
+        member->state = LEFT_BEHIND;
     }
 }
 
@@ -163,14 +163,14 @@ static void review_member(ph_core* core,
                           struct member* member,
                           struct review* review) {
     const bool lacks = member->next < feed->unsent.position;
-    const bool behind = lacks || (feed->queued != 0 && member->room == 0);
+    const bool behind = lacks || (feed->queued != 0 && member->receive_window == 0);
     member->frame = lacks ? member->frame : feed->frames;
     count_delays(feed, member, behind, review);
     feed->debt = max_u64(feed->debt, min_u64(member->debt, LEAVE_BEHIND_MS * MS));
-    feed->has_laggards |= lacks && (member->standing != KEEPS_UP || !may_listen(feed, member));
+    feed->has_laggards |= lacks && (member->state != KEEPS_UP || !may_listen(feed, member));
     const bool is_live =
         member->listed || (member->was_listed && review->now < member->heard_at + kAskLaggardMax);
-    feed->is_repairing |= lacks && is_live && member->room != 0;
+    feed->is_repairing |= lacks && is_live && member->receive_window != 0;
     if ((behind || member->must_respond) && (member->stuck < IDLE_TIMEOUT_MS * MS ||
                                              (member->listed && is_unconfirmed(feed, member)))) {
         const bool expected = member->stuck < LEAVE_BEHIND_MS * MS && member->absent_at == NEVER;
@@ -191,14 +191,14 @@ void subscribers_review(ph_core* core, struct feed* feed) {
         .next = NEVER,
         .awaited.from = NEVER};
     feed->debt -= min_u64(feed->debt, review.elapsed / 10);
-    feed->unheard = feed->basic = 0;
+    feed->unconfirmed_members = feed->basic = 0;
     feed->has_laggards = !feed->has_list;
     feed->is_repairing = false;
     for (size_t i = 0; i < feed->member_count; ++i) {
         struct member* const member = &feed->members[i];
-        if (member->standing == UNHEARD) {
-            review_unheard(core, feed, member, &review);
-        } else if (member->standing != HAS_LEFT) {
+        if (member->state == UNCONFIRMED) {
+            review_unconfirmed(core, feed, member, &review);
+        } else if (member->state != HAS_LEFT) {
             review_member(core, feed, member, &review);
         }
         count_awaited(feed, member, &review.awaited);

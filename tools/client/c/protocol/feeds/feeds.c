@@ -31,9 +31,9 @@ static const uint64_t kRelease = 60000 * MS; /* idle time after which a feed fre
 void feeds_open(ph_core* core) {
     list_clear(&core->feeds.by_age);
     list_clear(&core->feeds.to_list);
-    list_clear(&core->feeds.timers.line);
+    list_clear(&core->feeds.timers.sorted);
     list_clear(&core->subscriptions.by_age);
-    list_clear(&core->subscriptions.timers.line);
+    list_clear(&core->subscriptions.timers.sorted);
     list_clear(&core->subscriptions.by_step);
     for (unsigned kind = 0; kind < FEED_STOCKS; ++kind) {
         for (unsigned rank = 0; rank < STOCK_RANKS; ++rank) {
@@ -188,7 +188,8 @@ void feeds_hurry(ph_core* core, uint64_t now) {
 static bool take_token(struct feed* feed, uint64_t now) {
     if (now >= feed->tokens_at) {
         const bool slow = !feed->has_list || (has_only_members(feed) && !knows_all(feed, now)) ||
-                          (feed->unheard != 0 && now < feed->unheard_at + UNHEARD_MS * MS);
+                          (feed->unconfirmed_members != 0 &&
+                           now < feed->unconfirmed_listed_at + UNCONFIRMED_MS * MS);
         feed->tokens = TOKENS;
         feed->tokens_at = now + (slow ? kSlowStep : kPlainStep);
         if (is_large_fan_out(feed) && feed->pacing == 0) {
@@ -289,7 +290,8 @@ static void release_feed(ph_core* core, struct feed* feed) {
     core->feeds.members -= feed->member_count;
     free(feed->members);
     feed->members = NULL;
-    feed->member_count = feed->member_size = feed->unheard = feed->basic = feed->pacing = 0;
+    feed->member_count = feed->member_size = feed->unconfirmed_members = feed->basic =
+        feed->pacing = 0;
     feed->limit = feed->needed = feed->slowest = NEVER;
     feed->has_list = false;
     feed->has_laggards = true;

@@ -154,8 +154,8 @@ void subscribers_review(ph_core* core, struct feed* feed);
 
 /* --- feed_list.c --- */
 struct query;
-/* Finds a member, or adds it as UNHEARD. `listed`: the router lists it as available. Returns NULL
- * at the member limit or without memory. */
+/* Finds a member, or adds it as UNCONFIRMED. `listed`: the router lists it as available. Returns
+ * NULL at the member limit or without memory. */
 struct member* subscribers_get(ph_core* core, struct feed* feed, const ph_id* id, bool listed);
 /* Starts a subscriber query, unless one is open or began less than `age` ago. The feed waits in
  * `feeds.to_list` if too many queries are open. */
@@ -226,7 +226,7 @@ bool sharing_is_retry(const struct feed* feed, const struct member* member);
 static inline bool is_flooded(const ph_core* core,
                               const struct feed* feed,
                               const struct member* member) {
-    return (member->standing != KEEPS_UP || member->lead != 0) &&
+    return (member->state != KEEPS_UP || member->lead != 0) &&
            core->now < feed->sent_at + RTT_MAX_MS * MS;
 }
 

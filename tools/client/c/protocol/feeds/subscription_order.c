@@ -12,7 +12,7 @@ enum {
     HELD_BYTES_MAX = 32 << 20,  /* buffered bytes of all feeds */
     LONG_BYTES_MAX = 64 << 20,  /* bytes of all messages in reassembly */
     EVENTS_MAX = 1024,          /* queued EVENT_MISSED events */
-    LOOKS_MAX = 64,             /* incomplete messages examined to select one to evict */
+    EXAMINED_MAX = 64,          /* incomplete messages examined to select one to evict */
     STEPS = 16,                 /* reassembly progress is tracked in this many steps */
 };
 
@@ -118,12 +118,12 @@ static void begin_anew(ph_core* core, struct subscription* subscription) {
     subscription->next = position_of(number_at(subscription->next));
 }
 
-/* Among the LOOKS_MAX slowest incomplete messages, finds the one whose publisher holds the most
+/* Among the EXAMINED_MAX slowest incomplete messages, finds the one whose publisher holds the most
  * reassembly memory. */
 static struct subscription* heaviest_of(const struct link* by_step) {
     struct subscription* heaviest = CONTAINER_OF(by_step->next, struct subscription, by_step);
     struct link* at = by_step->next;
-    for (unsigned i = 0; at != by_step && i < LOOKS_MAX; ++i, at = at->next) {
+    for (unsigned i = 0; at != by_step && i < EXAMINED_MAX; ++i, at = at->next) {
         struct subscription* const each = CONTAINER_OF(at, struct subscription, by_step);
         heaviest =
             quota_exceeds(each->sender, heaviest->sender, FEED_LONG_BYTES, 1) ? each : heaviest;

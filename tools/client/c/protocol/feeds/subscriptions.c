@@ -34,14 +34,14 @@ static const uint64_t kLossyFor = 5000 * MS;
 static const uint64_t kFirstSpread = 20 * MS;
 static const uint64_t kReordering = MS; /* minimum delay from a new gap to its ACK */
 /* Cap on the reordering window. Unicast allows the same time for a late frame; see
- * trip_loss_delay(). */
+ * rtt_loss_delay(). */
 static const uint64_t kReorderingMax = 10 * MS;
 /* The reordering window applies for this long after the last late frame. */
 static const uint64_t kReorderingLasts = 30000 * MS;
 /* Period in which active publishers and feeds are counted, to divide the receive window. */
 static const uint64_t kPeriod = 100 * MS;
 /* Interval between delivery attempts while a subscription is `full`. */
-static const uint64_t kLookForRoom = 5 * MS;
+static const uint64_t kRoomCheckInterval = 5 * MS;
 /* At SUBSCRIPTIONS_MAX, a feed that has been idle for this long is evicted first. */
 static const uint64_t kIdleFeed = 10000 * MS;
 /* A feed is forgotten after this idle time, if this agent was reachable throughout. */
@@ -108,7 +108,7 @@ static void ack_lazily(ph_core* core, struct subscription* subscription) {
     const uint64_t interval = reminder_interval(core, subscription);
     if (subscription->ack_at >
         core->now + max_u64(2 * interval, spread_of(subscription->subscribers))) {
-        ack_within(subscription, core->now + interval + share_of(core, interval));
+        ack_within(subscription, core->now + interval + random_below(core, interval));
     }
 }
 
@@ -118,7 +118,7 @@ static void ack_soon(ph_core* core, struct subscription* subscription, uint64_t 
     const uint64_t spread =
         subscription->subscribers != 0 ? spread_of(subscription->subscribers) : kFirstSpread;
     if (subscription->ack_at > at + spread) {
-        ack_within(subscription, at + (spread != 0 ? share_of(core, spread) : 0));
+        ack_within(subscription, at + (spread != 0 ? random_below(core, spread) : 0));
     }
 }
 
@@ -360,11 +360,11 @@ static void follow_offers(ph_core* core, struct subscription* subscription) {
 }
 
 static void set_timer(ph_core* core, struct subscription* subscription) {
-    const uint64_t look_at = subscription->full          ? core->now + kLookForRoom
-                             : subscription->untold != 0 ? core->now + kLazy
-                                                         : NEVER;
+    const uint64_t check_at = subscription->full          ? core->now + kRoomCheckInterval
+                              : subscription->untold != 0 ? core->now + kLazy
+                                                          : NEVER;
     timer_set(
-        &core->subscriptions.timers, &subscription->timer, min_u64(subscription->ack_at, look_at));
+        &core->subscriptions.timers, &subscription->timer, min_u64(subscription->ack_at, check_at));
 }
 
 bool subscriptions_frame(ph_core* core, const struct frame* frame) {

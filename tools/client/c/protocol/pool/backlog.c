@@ -8,13 +8,13 @@
 
 /* Maximum number of callers that are sent their queue status in one pass. The others learn it from
  * a later pass or the ACKs of their pings. */
-enum { NOTICES_PER_LOOK = 64 };
+enum { NOTICES_PER_CHECK = 64 };
 
 /* A drained provider delays closing for this long after it has told a caller of a free handler
  * slot, so that it can refuse the request that follows. */
 static const uint64_t kSelected = 500 * MS;
 /* Interval between inspections of the callers' queues. */
-static const uint64_t kLook = 25 * MS;
+static const uint64_t kCheckInterval = 25 * MS;
 /* Minimum time between extra passes of tell_callers(), which limits the rate of status frames when
  * the queue moves fast. */
 static const uint64_t kNoticeGap = 5 * MS;
@@ -219,25 +219,25 @@ static bool has_news_for(const ph_core* core, const struct sender* caller) {
 
 static void tell_callers(ph_core* core) {
     struct backlog* const all = &core->backlog;
-    all->needs_look = all->has_news = false;
+    all->needs_check = all->has_news = false;
     unsigned notices = 0;
     for (struct link* at = core->callers.all.next; at != &core->callers.all; at = at->next) {
         struct sender* const caller = CONTAINER_OF(at, struct sender, calling);
-        if (has_news_for(core, caller) && ++notices <= NOTICES_PER_LOOK) {
+        if (has_news_for(core, caller) && ++notices <= NOTICES_PER_CHECK) {
             const struct job* const oldest =
                 CONTAINER_OF(caller->awaiting_reply.next, struct job, awaiting_reply);
             const struct frame notice = ack_frame_for(core, path_of(caller), oldest->priority);
             output_frame(core, &notice);
         }
-        all->needs_look |= notices > NOTICES_PER_LOOK || queue_status(core, caller) > NONE_QUEUED;
+        all->needs_check |= notices > NOTICES_PER_CHECK || queue_status(core, caller) > NONE_QUEUED;
     }
     all->told_at = core->now;
 }
 
-static void look(ph_core* core) {
+static void check_backlog(ph_core* core) {
     struct backlog* const all = &core->backlog;
     const bool has_free_slot = slots_count_free(core) != 0;
-    all->moves_fast = all->started * MS >= core->now - all->looked_at;
+    all->moves_fast = all->started * MS >= core->now - all->checked_at;
     for (struct link* at = core->callers.all.next; at != &core->callers.all; at = at->next) {
         struct sender* const caller = CONTAINER_OF(at, struct sender, calling);
         if (core->now >= caller->queue.sweep_at) {
@@ -251,7 +251,7 @@ static void look(ph_core* core) {
     }
     tell_callers(core);
     all->started = 0;
-    all->looked_at = core->now;
+    all->checked_at = core->now;
 }
 
 uint64_t backlog_due(ph_core* core) {
@@ -260,14 +260,14 @@ uint64_t backlog_due(ph_core* core) {
     const uint64_t next = moves_until != 0 ? moves_until : NEVER;
     const bool awaits_slot =
         core->inbox.account[FOR_HANDLERS].senders != 0 && !list_is_empty(&core->slots.occupied);
-    if ((all->jobs == 0 && !all->needs_look && !awaits_slot) || core->ended) {
+    if ((all->jobs == 0 && !all->needs_check && !awaits_slot) || core->ended) {
         return next;
     }
-    if (core->now >= all->looked_at + kLook) {
-        look(core);
+    if (core->now >= all->checked_at + kCheckInterval) {
+        check_backlog(core);
     } else if (all->has_news && core->now >= all->told_at + kNoticeGap) {
         tell_callers(core);
     }
-    return min_u64(min_u64(next, all->looked_at + kLook),
+    return min_u64(min_u64(next, all->checked_at + kCheckInterval),
                    all->has_news ? all->told_at + kNoticeGap : NEVER);
 }

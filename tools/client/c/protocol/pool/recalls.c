@@ -9,7 +9,7 @@
 #include "protocol/transport/transport.h"
 
 /* Recalls that recalls_due() sends, and that it examines, per kTick. */
-enum { SENDS_PER_TICK = 16, LOOKS_PER_TICK = 256 };
+enum { SENDS_PER_TICK = 16, EXAMINED_PER_TICK = 256 };
 
 static const uint64_t kTick = 10 * MS;
 static const uint64_t kWaitMax = 250 * MS; /* cap on a recall's backoff, unless the RTO is longer */
@@ -110,9 +110,9 @@ uint64_t recalls_due(ph_core* core) {
     }
     const struct link* const last = all->recalls.previous;
     struct link* at = NULL;
-    for (unsigned looks = 0, sends = 0;
-         at != last && looks < LOOKS_PER_TICK && sends < SENDS_PER_TICK;
-         ++looks) {
+    for (unsigned examined = 0, sends = 0;
+         at != last && examined < EXAMINED_PER_TICK && sends < SENDS_PER_TICK;
+         ++examined) {
         at = all->recalls.next;
         list_append(&all->recalls, at);
         struct recall* const recall = CONTAINER_OF(at, struct recall, link);

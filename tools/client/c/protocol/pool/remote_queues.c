@@ -50,7 +50,7 @@ static void note_upload(ph_core* core, const struct delivery* upload, uint64_t u
 
 void pool_upload_progressed(ph_core* core, const struct delivery* upload) {
     const struct path* const path = upload->path;
-    if (core->now > upload->copies.first_at + kSlowUpload + 4 * (uint64_t)path->trip.least) {
+    if (core->now > upload->copies.first_at + kSlowUpload + 4 * (uint64_t)path->rtt.least) {
         note_upload(core, upload, core->now + path_timeout(core, path));
     }
 }

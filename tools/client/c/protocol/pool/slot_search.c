@@ -26,7 +26,8 @@ static const uint64_t kPauseFirst = 12 * MS, kPauseMax = 400 * MS, kManyCallersP
 /* The minimum pause is this times the number of pools that are probing, which bounds the probe rate
  * over many capabilities. */
 static const uint64_t kPausePerPool = 20 * MS;
-static const uint64_t kLook = 25 * MS; /* recheck interval for a pool that sends no probe */
+static const uint64_t kCheckInterval =
+    25 * MS; /* recheck interval for a pool that sends no probe */
 /* Pause between probes under a rate limit, and the cap on contended_pause(). Probes then have half
  * the rate of the pings for one request. */
 static const uint64_t kSparingPause = 1000 * MS;
@@ -141,7 +142,7 @@ static void serve_pool(ph_core* core, struct pool* pool) {
     pool->is_idle = request == NULL;
     if (request == NULL || !may_send(core) || core->now < request->origin->outage.basic_until) {
         pool->has_hint = false;
-        pool->next_at = core->now + kLook;
+        pool->next_at = core->now + kCheckInterval;
     } else {
         send_probe(core, pool, request);
     }
@@ -167,7 +168,7 @@ uint64_t pools_due(ph_core* core) {
         if (core->now >= pool->next_at) {
             serve_pool(core, pool);
         }
-        searching += pool->next_at > core->now + kLook ? 1 : 0;
+        searching += pool->next_at > core->now + kCheckInterval ? 1 : 0;
         first = min_u64(first, pool->next_at);
     }
     all->searching = searching;

@@ -641,7 +641,10 @@ static void delayed(ph_core* core, const struct frame* frame, uint8_t asked, uin
 
 /* Handles a lasting refusal by trying the next router, which may have other rules. A running agent
  * keeps trying after all have refused, because rules may change. */
-static void turned_away(ph_core* core, const struct frame* frame, ph_error error, uint64_t now) {
+static void handle_lasting_refusal(ph_core* core,
+                                   const struct frame* frame,
+                                   ph_error error,
+                                   uint64_t now) {
     struct registration* const r = &core->registration;
     const bool all_refused = ++r->refusals % r->routers == 0;
     tell_lost(core, frame, error);
@@ -673,7 +676,7 @@ static void refused(ph_core* core, const struct frame* frame, uint8_t asked, uin
         tell_reason(core, error, frame);
         changed(core, PH_REFUSED, error);
     } else {
-        turned_away(core, frame, error, now);
+        handle_lasting_refusal(core, frame, error, now);
     }
 }
 
@@ -838,7 +841,7 @@ void registration_no_connection(ph_core* core, unsigned router, bool is_refusal,
         next_router(core, true, now);
     } else if (is_refusal) {
         r->asked = 0;
-        turned_away(core, NULL, PH_GATE_REFUSED, now);
+        handle_lasting_refusal(core, NULL, PH_GATE_REFUSED, now);
     } else if (r->routers > 1 || r->state == PH_REGISTERED) {
         next_router(core, false, now);
     }

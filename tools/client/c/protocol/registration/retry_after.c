@@ -52,5 +52,5 @@ uint64_t retry_at_of(ph_core* core, const struct frame* frame, uint64_t now) {
         return 0;
     }
     wait = min_u64(max_u64(wait, kRetryMin), kRetryMax);
-    return now + wait + share_of(core, min_u64(wait / 8, kRetryJitterMax));
+    return now + wait + random_below(core, min_u64(wait / 8, kRetryJitterMax));
 }

@@ -72,7 +72,7 @@ unsigned router_check_choose(ph_core* core, enum condition condition, bool urgen
     }
     if (t->left == 0 && now >= t->round_at && condition == WELL && r->schedule.told > kSecond &&
         count != 0 && !t->is_spread) {
-        t->round_at = now + share_of(core, kSpread * (r->schedule.told - kSecond));
+        t->round_at = now + random_below(core, kSpread * (r->schedule.told - kSecond));
         t->is_spread = true;
     }
     if (t->left == 0 &&
@@ -112,8 +112,8 @@ static unsigned hellos_needed(const struct registration* r, uint64_t now) {
 bool router_check_see_queue_drain(struct registration* registration, uint64_t now) {
     struct router_checks* const t = &registration->router_checks;
     const uint64_t rtt = now - min_u64(now, registration->schedule.asked_at);
-    t->first_trip = t->hellos == 0 ? rtt : t->first_trip;
-    return t->escapes_loss && t->condition != CUT_OFF && rtt + kQueueDrain < t->first_trip;
+    t->first_rtt = t->hellos == 0 ? rtt : t->first_rtt;
+    return t->escapes_loss && t->condition != CUT_OFF && rtt + kQueueDrain < t->first_rtt;
 }
 
 /* No heartbeat is sent during a series of hellos, so the series ends early when a heartbeat is

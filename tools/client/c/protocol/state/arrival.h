@@ -53,7 +53,7 @@ struct transfer {
     unsigned unacked;
     /* Bytes in each non-final fragment, and bytes of buffer for the message. 0 while only the last
      * fragment has arrived, which reveals neither. */
-    size_t fragment_bytes, room;
+    size_t fragment_bytes, capacity;
     uint64_t begun_at, progress_at;
     /* Flow control and retransmission requests for a basic sender. */
     unsigned granted;

@@ -39,7 +39,7 @@ struct ending {
 };
 
 /* Backpressure: beyond these limits, or ALL_UNACKED_BYTES_MAX, the application waits to send. */
-struct room {
+struct send_limits {
     size_t destination_bytes;
     size_t receipts;
 };
@@ -75,7 +75,7 @@ struct ph_core {
     struct stats stats;
     struct receipts receipts;
     struct gatherings gatherings;
-    struct room room;
+    struct send_limits send_limits;
     struct ending end;
     const struct frame* router_error; /* the error frame being processed, or NULL */
     ph_id conversation_secret;

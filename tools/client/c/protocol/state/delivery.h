@@ -484,13 +484,13 @@ struct deliveries {
     /* First messages of batch groups with batches waiting behind them, linked by
      * batching.leading. */
     struct link leads;
-    uint64_t leads_look_at;
+    uint64_t leads_check_at;
     struct timers timers;
     uint64_t due_at;        /* earliest timer, as of the last deliveries_due() */
     uint64_t stalled_until; /* see has_stalled() */
     uint64_t paused_until;  /* end of the rate-limit pause (throttle.c); 0 if there never was one */
     /* Until this time, no new reply enters the state RETAINED; see retained_replies.c. */
-    uint64_t retransmits_replies_until;
+    uint64_t retains_no_reply_until;
     unsigned datagram_max;   /* datagram size limit in bytes, from the option `mtu` */
     unsigned datagram_bytes; /* longest datagram that this host can send to the router now */
     /* Minimum RTO with few frames in flight while the host is busy; else 0. */

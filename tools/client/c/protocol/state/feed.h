@@ -112,8 +112,8 @@ struct subscriber {
 };
 
 /* How the publisher treats a subscriber. */
-enum standing {
-    UNHEARD,     /* listed, but has sent no ACK; may be a basic or older client */
+enum member_state {
+    UNCONFIRMED, /* listed, but has sent no ACK; may be a basic or older client */
     KEEPS_UP,    /* the history keeps the frames that the member lacks; the feed may wait for it */
     LEFT_BEHIND, /* gets retransmissions, but the feed does not wait for it */
     HAS_LEFT,    /* no longer offers the capability */
@@ -128,38 +128,38 @@ enum { RETAINED_GAPS = 4 };
 
 /* Value of member.lead for a bypassed member: the feed ignores the member's window, and is limited
  * only by the history. */
-#define PASSED NEVER
+#define BYPASSED NEVER
 
 /* What the publisher knows of one subscriber of a feed. */
 struct member {
     ph_id id;
-    enum standing standing;
+    enum member_state state;
     uint32_t incarnation;
-    bool listed;        /* the last subscriber query listed the member as available */
-    bool was_listed;    /* some subscriber query has listed the member */
-    bool extended;      /* listed as an extended client, so it responds to status frames */
-    bool is_notified;   /* see LISTED_NOTIFIED */
-    bool is_original;   /* listed as silent, with an offer that is older than the feed */
-    bool wants_start;   /* its last ACK had the flag UNPLACED */
-    bool is_placing;    /* its start position is open until it responds to a status frame */
-    uint64_t since;     /* when the publisher learned of this subscriber */
-    uint64_t absent_at; /* since when queries have not listed it; NEVER while they do */
-    uint64_t next;      /* the member has received everything before this position */
-    uint64_t frame;     /* number of the frame that contains `next` */
-    unsigned room;      /* receive window, in frames */
-    uint64_t rtt;       /* minimum RTT; 0 if not measured */
-    bool was_behind;    /* the member lacked frames at the last check (feed.reviewed_at) */
-    uint64_t stuck;     /* time for which it has been behind without progress */
-    uint64_t debt;      /* total time for which it has delayed the other members; decays */
-    bool must_respond;  /* poll it at `ask_at` even if it is not behind */
+    bool listed;             /* the last subscriber query listed the member as available */
+    bool was_listed;         /* some subscriber query has listed the member */
+    bool extended;           /* listed as an extended client, so it responds to status frames */
+    bool is_notified;        /* see LISTED_NOTIFIED */
+    bool is_original;        /* listed as silent, with an offer that is older than the feed */
+    bool wants_start;        /* its last ACK had the flag UNPLACED */
+    bool is_placing;         /* its start position is open until it responds to a status frame */
+    uint64_t since;          /* when the publisher learned of this subscriber */
+    uint64_t absent_at;      /* since when queries have not listed it; NEVER while they do */
+    uint64_t next;           /* the member has received everything before this position */
+    uint64_t frame;          /* number of the frame that contains `next` */
+    unsigned receive_window; /* in frames */
+    uint64_t rtt;            /* minimum RTT; 0 if not measured */
+    bool was_behind;         /* the member lacked frames at the last check (feed.reviewed_at) */
+    uint64_t stuck;          /* time for which it has been behind without progress */
+    uint64_t debt;           /* total time for which it has delayed the other members; decays */
+    bool must_respond;       /* poll it at `ask_at` even if it is not behind */
     uint64_t ask_at, wait;
-    unsigned asks; /* status frames sent to the member while it was UNHEARD */
+    unsigned asks; /* status frames sent to the member while it was UNCONFIRMED */
     /* Congestion window in frames, and ACKed frames that count towards its next increase. */
     unsigned window, growth;
     uint64_t recovery; /* losses before this position have already shrunk the window; 0 if none */
-    uint64_t lead;     /* frames by which the feed may exceed this member's window, or PASSED */
+    uint64_t lead;     /* frames by which the feed may exceed this member's window, or BYPASSED */
     /* Recent time for which this member blocked the feed while most others were idle. Too much of
-     * it gets the member bypassed (see PASSED). */
+     * it gets the member bypassed (see BYPASSED). */
     uint64_t blame;
     /* The frames that this member lacks have filled the history during the current burst, so
      * `blame` does not grow. */
@@ -268,14 +268,14 @@ struct feed {
     uint64_t waited;
     /* Members that set the pace, and how many of them block the next frame. */
     size_t pacing, holding_back;
-    size_t unheard;
-    /* UNHEARD basic clients, which would mistake a retransmission for a new message. */
+    size_t unconfirmed_members;
+    /* UNCONFIRMED basic clients, which would mistake a retransmission for a new message. */
     size_t basic;
-    uint64_t unheard_at; /* when the newest UNHEARD subscriber was listed */
-    bool has_laggards;   /* a subscriber that does not keep up may need the history */
-    bool is_repairing;   /* a live member lacks frames, and has room for them */
-    bool unsettled;      /* a subscriber is still expected to confirm messages */
-    uint64_t debt;       /* highest recent member.debt; a new member starts with it */
+    uint64_t unconfirmed_listed_at; /* when the newest UNCONFIRMED subscriber was listed */
+    bool has_laggards;              /* a subscriber that does not keep up may need the history */
+    bool is_repairing;              /* a live member lacks frames, and has room for them */
+    bool unsettled;                 /* a subscriber is still expected to confirm messages */
+    uint64_t debt;                  /* highest recent member.debt; a new member starts with it */
 
     uint64_t paid_until; /* token bucket for retransmissions that all members share; see spend() */
     uint64_t furthest;   /* the highest position that a member has confirmed */
@@ -353,9 +353,9 @@ enum {
     FEED_WINDOW_MAX = 1024, /* frames */
     /* A member is left behind after this long without progress, or with this much `debt`. */
     LEAVE_BEHIND_MS = 2000,
-    TOLERATED_MS = 50, /* a member may delay the others this long without adding to its `debt` */
-    UNHEARD_MS = 200,  /* a subscriber without an ACK for this long probably never sends one */
-    LAZY_MS = 300,     /* within this time, a subscriber sends an ACK without being polled */
+    TOLERATED_MS = 50,    /* a member may delay the others this long without adding to its `debt` */
+    UNCONFIRMED_MS = 200, /* a subscriber without an ACK for this long probably never sends one */
+    LAZY_MS = 300,        /* within this time, a subscriber sends an ACK without being polled */
     QUIET_MS = 20, /* idle time after a burst before members that lack its last frames are polled */
     RTT_MAX_MS = 250,  /* upper bound on the RTT assumed for a member */
     ROUND_WAIT_MS = 5, /* pause between repair rounds that brought no progress */
@@ -386,7 +386,7 @@ static inline uint64_t message_id_at(const struct feed* feed, uint64_t position)
 
 /* Whether every listed subscriber has sent an ACK, and so understands the frames of a feed. */
 static inline bool has_only_members(const struct feed* feed) {
-    return feed->has_list && feed->unheard == 0 && feed->member_count != 0;
+    return feed->has_list && feed->unconfirmed_members == 0 && feed->member_count != 0;
 }
 
 static inline size_t subscriber_count(const struct feed* feed) {
@@ -395,8 +395,8 @@ static inline size_t subscriber_count(const struct feed* feed) {
 
 /* Whether an extended subscriber may lack messages without knowing it. */
 static inline bool is_unconfirmed(const struct feed* feed, const struct member* member) {
-    return member->extended && member->standing != HAS_LEFT &&
-           (member->standing == UNHEARD || member->is_placing ||
+    return member->extended && member->state != HAS_LEFT &&
+           (member->state == UNCONFIRMED || member->is_placing ||
             (member->next < feed->unsent.position && member->known_frames < feed->frames));
 }
 
@@ -422,7 +422,7 @@ static inline bool spend(uint64_t* paid_until, uint64_t cost, uint64_t credit, u
 
 /* How many frames may be in flight to a member. */
 static inline unsigned window_for(const struct feed* feed, const struct member* member) {
-    return (unsigned)min_u64(min_u64(member->window, member->room),
+    return (unsigned)min_u64(min_u64(member->window, member->receive_window),
                              is_large_fan_out(feed) ? feed->fan_out_window : NEVER);
 }
 
@@ -440,7 +440,7 @@ static inline bool feed_admit_unicast(struct feed* feed, unsigned burst, uint64_
 /* A router of an earlier release drops a frame for more than 64 subscribers, and reports that only
  * if the frame has WANT_ERROR. */
 static inline bool may_exceed_old_limit(const struct feed* feed) {
-    return feed->unheard > 64;
+    return feed->unconfirmed_members > 64;
 }
 
 /* Whether an agent may be treated as a subscriber. Any agent can send an ACK, so only the router's

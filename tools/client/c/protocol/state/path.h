@@ -133,7 +133,7 @@ struct path {
     struct flow flow;
     struct sizing sizing;
     struct jumbo jumbo;
-    struct rtt_estimator trip;
+    struct rtt_estimator rtt;
     struct window window;
     struct paced_flow paced;
     struct overflow overflow;
@@ -154,7 +154,7 @@ struct path {
     unsigned long_retained; /* long retained replies sent since the agent's last ACK */
     /* Until this time, no new reply to this agent enters the state RETAINED, because an earlier
      * reply had to be retransmitted. */
-    uint64_t retransmits_replies_until;
+    uint64_t retains_no_reply_until;
 
     /* The one delivery that is resent while routers refuse the destination. */
     struct delivery* retried;

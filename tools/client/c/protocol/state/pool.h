@@ -124,12 +124,12 @@ struct slots {
 /* The queued requests of all callers. */
 struct backlog {
     size_t jobs;
-    size_t started;  /* requests started since `looked_at` */
-    bool moves_fast; /* requests start at a high rate, so callers are told of a queue much later */
-    bool needs_look; /* recheck the queue status of each caller even if no job is queued */
+    size_t started;   /* requests started since `checked_at` */
+    bool moves_fast;  /* requests start at a high rate, so callers are told of a queue much later */
+    bool needs_check; /* recheck the queue status of each caller even if no job is queued */
     /* A request that was reported to its caller as the head of the queue has left the queue. */
     bool has_news;
-    uint64_t looked_at, told_at;
+    uint64_t checked_at, told_at;
     size_t unconfirmed; /* recalled jobs whose callers may not know it */
     /* When this agent last reported a free slot to a probe; a request to its id may follow. */
     uint64_t selected_at;

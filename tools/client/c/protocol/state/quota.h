@@ -133,7 +133,7 @@ struct inbox {
 struct callers {
     struct link all;
     struct link blocked; /* jobs whose handlers wait for room */
-    uint64_t look_at, blocked_look_at;
+    uint64_t check_at, blocked_check_at;
     bool has_returned; /* this agent has returned a request unstarted */
     /* Ring of the requests whose replies were abandoned because their callers were absent. */
     struct key given_up[GIVEN_UP_MAX];

@@ -85,7 +85,7 @@ struct router_checks {
     bool escapes_loss;    /* this round looks for a router without loss */
     bool suspects_loss;   /* a router earlier in the list than the agent's own may be lossy */
     unsigned hellos;      /* `hello` frames to which the router being checked has responded */
-    uint64_t first_trip;  /* RTT of the first `hello` */
+    uint64_t first_rtt;   /* RTT of the first `hello` */
 };
 
 enum drain_notice { DRAIN_NONE, DRAIN_DEFERRED, DRAIN_ANNOUNCED };

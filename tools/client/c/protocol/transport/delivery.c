@@ -128,11 +128,11 @@ void count_unacked(ph_core* core, const struct delivery* delivery, bool unacked)
 }
 
 void delivery_set_timer(ph_core* core, struct delivery* delivery) {
-    const uint64_t look_at =
+    const uint64_t check_at =
         delivery->retry_policy == PH_IF_SILENT ? core->now + IF_SILENT_MS * MS / 4 : NEVER;
     timer_set(&core->deliveries.timers,
               &delivery->timer,
-              min_u64(min_u64(delivery->deadline, delivery->retry.at), look_at));
+              min_u64(min_u64(delivery->deadline, delivery->retry.at), check_at));
 }
 
 void delivery_index(ph_core* core, struct delivery* delivery) {
@@ -268,7 +268,7 @@ bool close_attempt(struct delivery* delivery, unsigned attempt) {
 
 void count_loss(const struct delivery* delivery) {
     struct path* const path = delivery->path;
-    window_lost(&path->window, delivery->copies.first_number, path->next_number, &path->trip);
+    window_lost(&path->window, delivery->copies.first_number, path->next_number, &path->rtt);
 }
 
 bool has_acked_fragments(const struct delivery* delivery) {

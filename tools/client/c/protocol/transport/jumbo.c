@@ -64,8 +64,8 @@ unsigned jumbo_next_probe(ph_core* core, const struct delivery* delivery) {
     jumbo->fragments =
         (uint8_t)min_u64(jumbo->fragments + delivery->fragments.count, FRAGMENTS_PER_PROBE);
     const bool is_extended = is_direct(delivery) ? path->reads_batches : path->outage.has_extended;
-    if (jumbo->fragments < FRAGMENTS_PER_PROBE || !is_extended || path->trip.least <= 0 ||
-        path->trip.least > kRttMax || has_small_buffer(core) ||
+    if (jumbo->fragments < FRAGMENTS_PER_PROBE || !is_extended || path->rtt.least <= 0 ||
+        path->rtt.least > kRttMax || has_small_buffer(core) ||
         throttle_is_recent(core, core->now)) {
         return 0;
     }

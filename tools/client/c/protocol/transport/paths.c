@@ -12,8 +12,8 @@ enum { PATHS_MAX = 10000, SEQUENCES_MAX = 65536 };
 enum { REORDERING = 3 };
 
 void paths_open(struct deliveries* all) {
-    all->due_at = all->leads_look_at = NEVER;
-    list_clear(&all->timers.line);
+    all->due_at = all->leads_check_at = NEVER;
+    list_clear(&all->timers.sorted);
     list_clear(&all->open);
     list_clear(&all->ended);
     list_clear(&all->unindexed);
@@ -109,7 +109,7 @@ void path_refit(ph_core* core, struct path* path) {
 }
 
 uint64_t path_timeout(const ph_core* core, const struct path* path) {
-    return trip_timeout(&path->trip, core->registration.schedule.rtt);
+    return rtt_rto(&path->rtt, core->registration.schedule.rtt);
 }
 
 void sequence_open(ph_core* core, struct sequence* sequence, const ph_address* to) {

@@ -32,7 +32,7 @@ struct frame ack_frame_for(ph_core* core, struct path* peer, uint8_t priority) {
     struct caller_queue* const queue = &peer->sender.queue;
     queue->told_status = queue_status(core, &peer->sender);
     queue->told_flags = queue_flags(core);
-    core->backlog.needs_look |= queue->told_status > NONE_QUEUED;
+    core->backlog.needs_check |= queue->told_status > NONE_QUEUED;
     return (struct frame){.to = peer->id,
                           .conversation = core->incarnation,
                           .number = queue->told_status,

@@ -28,7 +28,7 @@ static bool is_undisturbed(const ph_core* core, const struct path* caller) {
     return !core->closing && !core->leaving && caller->retried == NULL && caller->timeouts == 0 &&
            core->now >=
                max_u64(all->paused_until,
-                       max_u64(all->retransmits_replies_until, caller->retransmits_replies_until));
+                       max_u64(all->retains_no_reply_until, caller->retains_no_reply_until));
 }
 
 bool reply_send_and_keep(ph_core* core, struct delivery* reply) {
@@ -59,14 +59,14 @@ void reply_asked_again(ph_core* core, const struct frame* request) {
     struct delivery* at = NULL;
     while ((at = delivery_find(core, request->conversation, request->number, at)) != NULL) {
         if (at->job == job && at->state == RETAINED) {
-            at->path->retransmits_replies_until = core->now + kAfterLoss;
+            at->path->retains_no_reply_until = core->now + kAfterLoss;
             delivery_resend(core, at, false);
         }
     }
 }
 
 void retained_replies_retransmit(ph_core* core, struct path* caller) {
-    caller->retransmits_replies_until = core->now + kAfterLoss;
+    caller->retains_no_reply_until = core->now + kAfterLoss;
     for (struct link* at; (at = list_take(&caller->retained)) != NULL;) {
         delivery_resend(core, CONTAINER_OF(at, struct delivery, route.ready), false);
     }
@@ -74,9 +74,9 @@ void retained_replies_retransmit(ph_core* core, struct path* caller) {
 
 void retained_replies_hurry(ph_core* core, uint64_t now) {
     const struct link* const callers = &core->callers.all;
-    const bool may_have_some = now >= core->deliveries.retransmits_replies_until;
+    const bool may_have_some = now >= core->deliveries.retains_no_reply_until;
     core->now = now;
-    core->deliveries.retransmits_replies_until = now + kAfterLoss;
+    core->deliveries.retains_no_reply_until = now + kAfterLoss;
     for (struct link* at = callers->next; may_have_some && at != callers; at = at->next) {
         retained_replies_retransmit(core, path_of(CONTAINER_OF(at, struct sender, calling)));
     }

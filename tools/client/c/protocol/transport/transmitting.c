@@ -67,7 +67,7 @@ static bool is_earlier_copy_gone(const ph_core* core,
                                  unsigned index) {
     const struct fragment* const fragment = &delivery->fragments.each[index];
     return index != 0 && fragment->path == NULL && pacer_covers(core, &delivery->path->paced) &&
-           (double)(core->now - fragment->at) > 2 * delivery->path->trip.smoothed;
+           (double)(core->now - fragment->at) > 2 * delivery->path->rtt.smoothed;
 }
 
 static void flight_send(ph_core* core, struct delivery* delivery, unsigned index) {
@@ -117,7 +117,7 @@ static bool is_recovering(const ph_core* core, const struct path* path) {
 static bool holds_window(const ph_core* core, const struct path* path) {
     const uint64_t until = path->outage.suspected_until;
     return until != 0 && core->now < until + kWindowHold && uplink_is_saturated(core) &&
-           path->trip.latest > path->trip.least + QUEUE_DELAY_MS * MS;
+           path->rtt.latest > path->rtt.least + QUEUE_DELAY_MS * MS;
 }
 
 /* With nothing in flight, one frame may always be sent, so that overdue messages at a dead provider
@@ -152,7 +152,7 @@ static bool fills_buffers(const ph_core* core, const struct delivery* delivery) 
     const unsigned most = is_long                          ? burst_of(core, path)
                           : delivery->role == ROLE_REQUEST ? NEAR_REQUESTS
                                                            : 0;
-    return most != 0 && path->in_flight >= most && path->trip.least < kNear;
+    return most != 0 && path->in_flight >= most && path->rtt.least < kNear;
 }
 
 /* Halves the burst limit after a loss: the remote socket buffer may be smaller than this host's, or
@@ -197,7 +197,7 @@ void transmit_first(ph_core* core, struct delivery* delivery) {
         return;
     }
     if (!list_is_empty(&path->ready) || path->retried != NULL || is_window_full(core, path) ||
-        path->trip.smoothed > kBurst || now < core->deliveries.paused_until ||
+        path->rtt.smoothed > kBurst || now < core->deliveries.paused_until ||
         fills_buffers(core, delivery) || needs_probe(core, delivery) ||
         (is_bulk(delivery) && pacer_covers(core, &path->paced))) {
         delivery_enqueue(core, delivery, false);
@@ -237,11 +237,11 @@ static int next_index(struct delivery* delivery) {
 
 /* Returns the pacing interval between two frames (RFC 9002, 7.7); 0: the path is not paced. */
 static double begin_pacing(struct path* path, uint64_t now) {
-    if (path->trip.smoothed <= kBurst) {
+    if (path->rtt.smoothed <= kBurst) {
         return 0;
     }
     const double pause =
-        path->trip.smoothed / path->window.size / (path->window.slow_start ? 2 : 1.25);
+        path->rtt.smoothed / path->window.size / (path->window.slow_start ? 2 : 1.25);
     path->paced_until =
         larger(path->paced_until, (double)now - larger(kBurst, BURST_FRAMES * pause));
     return pause;
@@ -317,7 +317,7 @@ static void take_arrived(ph_core* core, struct fragment* fragment, struct news* 
     path_schedule(core, path);
     const bool is_of_earlier_copy =
         fragment->retransmitted && (first ? news->attempt != delivery->copies.attempt
-                                          : (double)(news->now - fragment->at) < path->trip.least);
+                                          : (double)(news->now - fragment->at) < path->rtt.least);
     /* Only the ACK of the latest copy shows that other fragments are lost, so the RTO must stay
      * backed off until then (Karn's algorithm; RFC 6298, 5). */
     if (!is_of_earlier_copy || !first || delivery->fragments.in_flight == 0) {
@@ -327,9 +327,8 @@ static void take_arrived(ph_core* core, struct fragment* fragment, struct news* 
         if (!first && path->reordering < REORDERING_MAX) { /* the first copy was only late */
             ++path->reordering;
         }
-        if (first && news->attempt == 1 && !path->basic && !path->trip.basic) {
-            trip_sample_late(
-                &path->trip, (double)(news->now - delivery->copies.first_at), news->now);
+        if (first && news->attempt == 1 && !path->basic && !path->rtt.basic) {
+            rtt_sample_late(&path->rtt, (double)(news->now - delivery->copies.first_at), news->now);
         }
         return;
     }
@@ -345,7 +344,7 @@ static void take_arrived(ph_core* core, struct fragment* fragment, struct news* 
         path->window.limited = path->window.was_limited = false;
     }
     for (unsigned i = 0; i < fragment->weight; ++i) {
-        window_arrived(&path->window, fragment->number, path->next_number, &path->trip);
+        window_arrived(&path->window, fragment->number, path->next_number, &path->rtt);
     }
     if (fragment->number > path->largest_arrived) {
         path->largest_arrived = fragment->number;
@@ -398,20 +397,20 @@ static bool take_received(ph_core* core,
 }
 
 static void take_sample(ph_core* core, const struct news* news, bool is_reply) {
-    struct rtt_estimator* const trip = &news->path->trip;
+    struct rtt_estimator* const rtt = &news->path->rtt;
     const uint64_t time = news->now - news->at, timeout = path_timeout(core, news->path);
     const uint64_t delay = news->delay != NEVER ? news->delay : 0;
-    if (is_reply && time > max_u64(trip->smoothed > 0 ? 0 : kTimeoutMax, timeout)) {
+    if (is_reply && time > max_u64(rtt->smoothed > 0 ? 0 : kTimeoutMax, timeout)) {
         /* If the request's ACK was lost, `time` includes the handler's run time or
          * retransmissions. */
         return;
     }
-    if (trip->smoothed > 0 && time > delay + timeout + kHeld) {
-        trip_sample_late(trip, (double)(time - delay), news->now);
+    if (rtt->smoothed > 0 && time > delay + timeout + kHeld) {
+        rtt_sample_late(rtt, (double)(time - delay), news->now);
     } else {
-        trip_sample(trip, (double)time, (double)delay);
+        rtt_sample(rtt, (double)time, (double)delay);
         if (!is_reply) {
-            pacer_sample(core, &news->path->paced, trip->latest, trip->least);
+            pacer_sample(core, &news->path->paced, rtt->latest, rtt->least);
         }
     }
 }
@@ -459,7 +458,7 @@ void fragment_lost(ph_core* core, struct fragment* fragment) {
         /* One provider may be slow while the others are fine. This counts as a loss only if a
          * provider says that it has not seen the message, or if the uplink is congested. */
         if (uplink_is_queued(core)) {
-            window_lost(&path->window, fragment->number, path->next_number, &path->trip);
+            window_lost(&path->window, fragment->number, path->next_number, &path->rtt);
             outage_check(core, delivery);
         }
         delivery_retransmit(core, delivery, RETRANSMITTING, true);
@@ -471,7 +470,7 @@ void fragment_lost(ph_core* core, struct fragment* fragment) {
     }
     note_overflow(core, path, fragment->number);
     for (unsigned i = 0; i < fragment->weight; ++i) {
-        window_lost(&path->window, fragment->number, path->next_number, &path->trip);
+        window_lost(&path->window, fragment->number, path->next_number, &path->rtt);
     }
     if (fragment == delivery->fragments.each) {
         delivery->fragments.first = FIRST_DUE;
@@ -502,7 +501,7 @@ static struct fragment* oldest(const struct path* path) {
 
 static void find_losses(ph_core* core, struct path* path) {
     for (struct fragment* at; (at = oldest(path)) != NULL && at->number < path->largest_arrived;) {
-        const uint64_t lost_at = at->at + trip_loss_delay(&path->trip);
+        const uint64_t lost_at = at->at + rtt_loss_delay(&path->rtt);
         if (path->largest_acked < at->number + path->reordering && lost_at > core->now) {
             timer_set(&core->deliveries.timers, &path->timer, lost_at);
             return;
@@ -518,7 +517,7 @@ static void time_out(ph_core* core, struct path* path) {
     ++core->deliveries.timeouts;
     if (++path->timeouts == PERSISTENT) {
         window_restart(&path->window, WINDOW_MIN);
-        path->trip.least = 0;
+        path->rtt.least = 0;
         path->troubled_at = core->now;
     }
     for (struct fragment* at; (at = oldest(path)) != NULL;) {
