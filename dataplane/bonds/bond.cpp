@@ -37,7 +37,8 @@ void discard_received(const Port& port) {
     constexpr std::size_t kSegmentsMax = 128;
     std::array<rte_mbuf*, 32> frames;
     for (std::uint16_t queue = 0; queue < port.rx_queues(); ++queue) {
-        // Bounded, since more frames may arrive meanwhile. An af_packet slot may hold a GSO batch.
+        // Limit the frames read, since more may arrive meanwhile. One entry of an af_packet ring
+        // may hold a GSO batch of up to kSegmentsMax frames.
         const std::size_t most =
             port.rx_ring_frames() * (port.sockets().empty() ? 1 : kSegmentsMax);
         std::uint16_t count = 1;
@@ -59,15 +60,16 @@ Bond::Bond(const PortOptions& port, const BondOptions& options)
       preferred_(DeviceString(options.preferred).name()),
       mtu_(port.mtu),
       device_(options.settings) {
-    // In LACP mode the driver filters frames itself. At a failover it sets the promiscuous mode of
-    // the new member, whose NIC may need that mode for a virtual MAC address.
+    // An LACP bond is promiscuous so that the bonding driver does not drop broadcasts. At a
+    // failover, the driver copies the bond's mode to the new active member, whose NIC may need
+    // promiscuous mode to receive frames for a virtual MAC address.
     options_.promiscuous = port.promiscuous || options.settings.lacp || !port.virtual_macs.empty();
     options_.mac = port.mac.has_value() ? port.mac : options.mac;
     options_.link_wait_ms = 0;
     options_.bond_member = true;
 }
 
-// The bonding driver stops the members when device_ is destroyed.
+// The members need no stop here: the bonding driver stops them when device_ is destroyed.
 Bond::~Bond() {
     for (const auto& member : members_) {
         member->port->finish_queries();
@@ -118,7 +120,8 @@ Bond::Done Bond::open_member(const std::string& device) {
     return {};
 }
 
-// The bonding driver gives all members the same queue counts and link settings.
+// Restricts all members to the queue counts and link settings that every member accepts, because
+// the bonding driver configures them all alike.
 Bond::Done Bond::equalize_members() {
     DeviceLimits common;
     for (const auto& member : members_) {
@@ -195,7 +198,8 @@ Bond::Done Bond::hand_to_driver(Member& member) {
     return device_.add(port.ethdev());
 }
 
-// The bonding driver has started the device. Port::start() only sets its filters again.
+// Completes a member's setup after the bonding driver has started its device. Port::start() then
+// only sets the receive filters again.
 Bond::Done Bond::take_from_driver(Member& member) const {
     const DeviceString device(member.shown.device);
     if (device.name() == preferred_) {
@@ -231,8 +235,8 @@ void Bond::refresh() noexcept {
     mtu_ = mtu;
 }
 
-// True if any member is usable. That includes a standby member, since the driver may be about to
-// fail over to it.
+// True if any member is active or on standby. A standby member counts, since the bonding driver may
+// be about to fail over to it.
 bool Bond::carries_frames() const noexcept {
     return std::ranges::any_of(
         members_, [](const auto& member) { return is_usable(member->shown.status.state); });
@@ -313,7 +317,8 @@ void Bond::set_excluded(std::size_t member, bool excluded) noexcept {
     members_[member]->shown.is_excluded = excluded;
 }
 
-// A `leave` step has priority, since frames are lost until the failed member has left.
+// Removing a failed member from the bond (`leave`) comes before all other steps, since frames are
+// lost until it has left.
 std::optional<MemberStep> Bond::next_step(std::uint64_t now_ms) const noexcept {
     std::optional<MemberStep> step;
     for (std::size_t i = 0; i < members_.size(); ++i) {
@@ -349,7 +354,9 @@ void Bond::begin(const MemberStep& step) {
     member.busy = true;
     if (is_repair(step)) {
         member.gone = member.port->state() == DeviceState::gone;
-        member.port = member.port->hand_over();  // model() must not change
+        // Move the device to a new Port for the repair. Another thread runs the repair, and must
+        // not change the old Port, which model() may return.
+        member.port = member.port->hand_over();
     }
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Bond: several devices as one link. Each member is a Port.
+// Bond: link aggregation of several devices (members), each of which is a Port.
 //
-// Owned by the control thread. Workers have only ethdev() and queue numbers. A member that cannot
+// Owned by the control thread. Workers know only ethdev() and queue numbers. A member that cannot
 // work leaves the bond and joins it again later. Each such change is a step (MemberStep) and has
 // three parts: begin() and end() on the control thread, and run() between them on any thread. A
 // bond runs one step at a time.
@@ -26,26 +26,28 @@ struct BondOptions {
     BondSettings settings;
     std::vector<std::string> members;  // device strings
     std::string preferred;             // active-backup: name of the member to use whenever it works
-    std::optional<routing::Mac> mac;   // used if the port has none; default: the first member's
+    // The bond's address if PortOptions::mac is unset. nullopt: use the first member's address.
+    std::optional<routing::Mac> mac;
 };
 
 struct BondMember {
     std::string name;  // kernel interface name, or else the device name
     std::string device;
     MemberStatus status{};
-    std::uint64_t failures = 0;  // transitions from usable to unusable
-    bool is_excluded = false;    // see Bond::set_excluded()
-    bool is_abandoned = false;   // see DeviceState::abandoned
+    std::uint64_t failures = 0;  // how often it ceased to be active or on standby
+    bool is_excluded = false;    // taken out of the bond by Bond::set_excluded()
+    bool is_abandoned = false;   // a reset failed, and calling its driver could crash
 };
 
 struct MemberStep {
     enum class Kind : std::uint8_t {
         leave,
-        // The steps below may run only after an RCU grace period during which
-        // lcores_may_poll_leavers() is false or the port is down.
+        // The steps below stop the member's device, so no lcore may still poll it. They may run
+        // only after an RCU grace period during which Bond::lcores_may_poll_leavers() is false or
+        // the bond's port is down.
         restart,
         reset,
-        stop,  // stops an excluded member
+        stop,  // stops a member that Bond::set_excluded() has taken out of the bond
         join,
     };
 
@@ -57,7 +59,7 @@ class Bond {
   public:
     using Done = tl::expected<void, std::string>;
 
-    // Delay before a failed step is retried.
+    // Delay before a failed MemberStep, such as a reset or a join, is retried.
     static constexpr std::uint64_t kRetryMs = 2'000;
 
     // `port` holds the options of every member, except for the device string.
@@ -71,13 +73,16 @@ class Bond {
 
     [[nodiscard]] bool is_lacp() const noexcept { return device_.settings().lacp; }
 
-    // The first member as it was opened. It has the MAC address, driver and queues of the bond.
+    // The Port with which the first member was opened. It describes the whole bond: the MAC
+    // address, driver and queue counts.
     [[nodiscard]] const std::shared_ptr<Port>& model() const noexcept { return model_; }
 
-    // The kernel sockets of all members, for IdleWait. Empty if any member must be polled.
+    // The kernel sockets of all members, on which idle workers sleep (IdleWait). Empty if any
+    // member has no sockets and must therefore be polled.
     [[nodiscard]] const std::vector<int>& sockets() const noexcept { return sockets_; }
 
-    // Reads the members' states. The accessors below return the result of the last call.
+    // Reads the members' states. carries_frames(), mtu() and operator[] report the states that the
+    // last call has read.
     void refresh() noexcept;
     [[nodiscard]] bool carries_frames() const noexcept;
 
@@ -89,10 +94,12 @@ class Bond {
         return members_[member]->shown;
     }
 
-    // The members' ports, by member index. An entry is null during a step of that member.
+    // The members' ports, by member index. An entry is null while a MemberStep for that member is
+    // in progress.
     [[nodiscard]] std::vector<const Port*> devices() const;
 
-    // During a step of the member, these return the counters last read before the step.
+    // While a MemberStep for the member is in progress, stats() and xstats() return the counters
+    // last read before that step.
     [[nodiscard]] PortStats stats(std::size_t member) noexcept;
     [[nodiscard]] const Xstats& xstats(std::size_t member);
     [[nodiscard]] PortStats stats() noexcept;
@@ -123,9 +130,9 @@ class Bond {
         QueueHooks hooks;           // must be destroyed before `port`
         PortStats stats;            // last values read from the driver
         Xstats xstats;              // last values read from the driver
-        bool on_interface = false;  // uses a kernel interface, whose link the driver cannot see
+        bool on_interface = false;  // has a kernel interface; DPDK does not see its link state
         bool joined = false;
-        bool busy = false;  // in a step: only run() uses `port` and `hooks`
+        bool busy = false;  // a MemberStep is in progress: only run() may use `port` and `hooks`
         bool gone = false;
         std::uint64_t retry_at_ms = 0;
     };

@@ -99,14 +99,15 @@ BondDevice::Done BondDevice::create(const PortOptions& options, const Port& mode
 BondDevice::Done BondDevice::set_up_lacp() const {
     rte_eth_bond_8023ad_conf conf{};
     int rc = rte_eth_bond_8023ad_conf_get(ethdev_, &conf);
-    // The default wait of 2 s lets more links choose an aggregator, but the driver has only one
-    // aggregator.
+    // How long LACP waits for more links before it aggregates. The default of 2 s helps to choose
+    // among aggregators, but the bonding driver has only one.
     conf.aggregate_wait_timeout_ms = 100;
     conf.update_timeout_ms = 20;  // period of the LACP state machines
     conf.tx_period_ms = 334;      // LACP allows three frames a second
     if (settings_.fast_rate) {
-        // The driver is unaware that QueueHooks requests the fast rate and still uses its long
-        // timeout. So set that timeout to three intervals of the fast rate.
+        // QueueHooks makes the partner send an LACP frame every second (the fast rate). The bonding
+        // driver is unaware of that and still uses its long timeout, so shorten that timeout to
+        // three such intervals.
         constexpr std::uint32_t kThreeFramesMs = 3'000;
         conf.long_timeout_ms = kThreeFramesMs;
         conf.short_timeout_ms = kThreeFramesMs - 1;
@@ -128,7 +129,8 @@ BondDevice::Done BondDevice::configure(const PortOptions& options, const Port& m
     setup.members = members_.load(std::memory_order_relaxed);
     rte_eth_conf& conf = setup.conf;
     conf.intr_conf = {};
-    conf.rxmode.mtu = std::min(mtu, options.mtu);  // af_packet reports 1500 whatever it carries
+    // Use the lower of the device's and the configured MTU, since af_packet always reports 1500.
+    conf.rxmode.mtu = std::min(mtu, options.mtu);
     conf.rxmode.offloads &= info.rx_offload_capa;
     conf.txmode.offloads &= info.tx_offload_capa;
     conf.rx_adv_conf.rss_conf.rss_hf &= info.flow_type_rss_offloads;
@@ -164,9 +166,9 @@ void BondDevice::remove(std::uint16_t member) {
     const std::uint64_t bit = std::uint64_t{1} << member;
     const std::uint64_t others = members_.fetch_and(~bit, std::memory_order_release) & ~bit;
     if (!settings_.lacp && others != 0) {
-        // Select the next active member first: the driver would switch only after waiting for the
-        // old member. Also, when all links are down, the driver polls the preferred member even
-        // after its removal.
+        // Make another member the active one before the removal: the bonding driver would fail over
+        // only after waiting for the leaving member. Also, when all links are down, the driver
+        // keeps polling its primary member even after that member's removal.
         auto next = static_cast<std::uint16_t>(std::countr_zero(others));
         for (std::uint16_t other = 0; other < RTE_MAX_ETHPORTS; ++other) {
             const bool is_better = (others >> other & 1) != 0 && has_link(other) &&

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// BondDevice: the port of DPDK's bonding driver. It knows its members by their port numbers only.
+// BondDevice: the ethdev port of DPDK's bonding driver. It knows the bonded devices (members) only
+// by their ethdev port numbers.
 //
 // add() and remove() may wait for a member's driver. One thread at a time calls them. The control
 // thread may call the const functions meanwhile, and lcores may use the bond.
@@ -38,14 +39,14 @@ class BondDevice {
 
     // Call create(), add() for each member, and start(), in this order.
     [[nodiscard]] Done create(const PortOptions& options, const Port& model);
-    // Configures the bond like `model`, and through it all members. Starts them.
+    // Configures the bond and all its members with the settings of `model`, and starts them.
     [[nodiscard]] Done start(const PortOptions& options, const Port& model);
 
     // The member must be stopped. A running bond configures and starts it.
     [[nodiscard]] Done add(std::uint16_t member);
     // The member keeps running, since lcores may use it until the next RCU grace period.
     void remove(std::uint16_t member);
-    // Active-backup: the member is active whenever it has a link.
+    // In active-backup mode, makes `member` the active member whenever it has a link.
     void prefer(std::uint16_t member) const;
 
     // `member` must have been added.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The state of a bond's member, as plain values.
+// The state of one device in a bond, as plain values that need no DPDK headers.
 #pragma once
 
 #include <cstddef>

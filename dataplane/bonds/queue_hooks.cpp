@@ -14,8 +14,8 @@ namespace {
 
 static_assert(RTE_MAX_ETHPORTS <= 64, "a bit for each port number");
 
-// Transmit callback that sets the short-timeout bit in LACP frames. The driver sends each of them
-// in a separate call (tx_burst_8023ad).
+// Transmit callback that sets the short-timeout bit in LACP frames. The bonding driver sends each
+// LACP frame in a burst of its own (tx_burst_8023ad), so longer bursts are skipped.
 std::uint16_t set_short_timeout(std::uint16_t /*member*/,
                                 std::uint16_t /*queue*/,
                                 rte_mbuf** frames,

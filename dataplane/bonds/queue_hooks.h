@@ -15,11 +15,11 @@ namespace posthaste::dataplane {
 
 class QueueHooks {
   public:
-    // Makes a member's LACP frames request the fast rate of one per second. False: DPDK refused the
-    // callback.
+    // Makes a member's LACP frames ask the partner for the fast rate: one LACP frame per second.
+    // Returns false if DPDK refuses the callback.
     [[nodiscard]] bool ask_for_fast_rate(std::uint16_t member, std::uint16_t tx_queues);
-    // For an active-backup bond: discards what its backup members receive. `members` has a bit for
-    // the port number of each member, and outlives the hooks.
+    // For an active-backup bond: discards what its backup members receive. `members` is a bitmask
+    // of the members' ethdev port numbers, and must outlive this object.
     [[nodiscard]] bool empty_backups(std::uint16_t bond,
                                      std::uint16_t rx_queues,
                                      std::atomic<std::uint64_t>& members);

@@ -9,13 +9,14 @@ namespace posthaste::dataplane {
 
 class Port;
 
-// Empty if no driver reports its function.
+// Names of the drivers' receive and transmit functions. Empty if no driver reports a name.
 struct BurstModes {
     std::string rx;
     std::string tx;
 };
 
-// Lists each distinct name once, separated by commas. Skips devices that are not running.
+// Collects the names of the devices' receive and transmit functions. Lists each distinct name once,
+// separated by commas. Skips devices that are not running.
 [[nodiscard]] BurstModes burst_modes_of(std::span<const Port* const> devices);
 
 }  // namespace posthaste::dataplane

@@ -47,8 +47,9 @@ std::optional<PortStats> read_counters(std::uint16_t ethdev,
                      .tx_errors = raw.oerrors};
 }
 
-// Returns the increase since `last`. A counter that has lost half of its value was reset. A smaller
-// decrease is ignored: i40e and ice subtract registers that they read one after the other.
+// Returns how much a driver's counter has grown from `last` to `now`, and updates `last`. A fall to
+// half or less means that the counter was reset to 0. A smaller fall is ignored: i40e and ice
+// compute some counters as the difference of two registers that they read at different times.
 std::uint64_t advance_counter(std::uint64_t& last, std::uint64_t now) {
     if (now <= last / 2) {
         last = 0;
@@ -89,8 +90,8 @@ void DeviceCounters::update(std::uint16_t ethdev,
                             const Habits& habits,
                             const PortStats& beside,
                             ReadXstats extended) {
-    // If all reads run in the background, each request for xstats may find a read in progress. So
-    // the request stays pending until it is served.
+    // With `waits_for_counters`, all reads run in the background, so every call that asks for
+    // xstats may find a read in progress. Remember the request until a new read can start.
     xstats_due_ = extended != ReadXstats::no || (xstats_due_ && habits.waits_for_counters);
     // Drivers do not lock their counters, so readings must not overlap.
     if (reading_ != nullptr && !reading_->done) {

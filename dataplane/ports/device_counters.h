@@ -2,8 +2,8 @@
 // DeviceCounters: the counters of one device, as totals that never decrease.
 //
 // A driver's counters restart at 0 after a reset, and some drivers cannot report them for a while.
-// A total that followed them would count all earlier losses again. Used by the thread that owns the
-// Port.
+// If the totals fell too, code that tracks their increase would count all earlier losses again.
+// Used by the thread that owns the Port.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +24,8 @@ struct PortStats {
     std::uint64_t tx_frames = 0;
     std::uint64_t tx_bytes = 0;
     std::uint64_t tx_errors = 0;
-    // Socket port: the tx_errors to hosts that have too much data queued in the kernel.
+    // Only for `device = socket`: the part of tx_errors that was dropped because the kernel had too
+    // much data queued for the destination host.
     std::uint64_t tx_stuck = 0;
     routing::IpAddress stuck_host{};  // destination of the last tx_stuck frame
 };
@@ -38,16 +39,17 @@ class DeviceCounters {
     DeviceCounters(const DeviceCounters&) = delete;
     DeviceCounters& operator=(const DeviceCounters&) = delete;
 
-    // Reads the device's counters without waiting for its host. If the driver would block, a
-    // background thread reads them, and the next call adds the result. `beside`: received and
-    // missed frames that the driver does not count.
+    // Reads the device's counters into the totals. If the driver may block, as when a virtual NIC
+    // asks its host, a background thread reads them and a later call adds the result. `beside`:
+    // counts of received and missed frames that the driver omits, to be added to its counters.
     void update(std::uint16_t ethdev,
                 const Habits& habits,
                 const PortStats& beside,
                 ReadXstats extended);
     // Waits for any background read. Call it before the device is stopped, reset or closed.
     void finish_reading();
-    // Continues from the totals of `earlier`, which keeps its totals but no longer reads.
+    // Copies the totals of `earlier` and takes over its background read, to continue counting for
+    // the same device. `earlier` keeps its totals.
     void take_over(DeviceCounters& earlier);
 
     [[nodiscard]] const PortStats& totals() const noexcept { return totals_; }

@@ -8,7 +8,7 @@
 namespace posthaste::dataplane {
 
 struct DeviceLimits {
-    std::uint16_t rx_queues = UINT16_MAX;  // applies only to an automatic queue count
+    std::uint16_t rx_queues = UINT16_MAX;  // ignored if the configuration sets the queue count
     std::uint16_t tx_queues = UINT16_MAX;
     bool fixed_speed = true;  // false: link_speed is advertised in autonegotiation, not forced
 

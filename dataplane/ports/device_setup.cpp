@@ -16,9 +16,10 @@ struct QueueDefaults {
     rte_eth_txconf tx{};
 };
 
-// `devices` has a bit for each port number. The bonding driver gives all members the same settings,
-// so members with different drivers get zeros, which all drivers accept. rx_free_thresh is the
-// exception: with 0, ice, i40e and ixgbe turn off vector receive.
+// Returns the drivers' default queue settings for `devices`, a bitmask of ethdev port numbers. A
+// bond gives all members the same settings, so if their drivers differ, the result is all zeros,
+// which every driver accepts. Only rx_free_thresh is always the largest default: with 0, ice, i40e
+// and ixgbe turn off vector receive.
 tl::expected<QueueDefaults, std::string> queue_defaults(std::uint64_t devices) {
     QueueDefaults defaults;
     std::string_view first_driver;
@@ -47,10 +48,10 @@ tl::expected<void, std::string> set_up_queues(std::uint16_t ethdev, const Device
     if (!defaults) {
         return tl::unexpected(defaults.error());
     }
-    // With several queues, drop frames for a full queue. Otherwise such a frame blocks those for
-    // other queues (ixgbe, igb).
+    // With several receive queues, make the NIC drop frames whose queue is full. Otherwise such a
+    // frame blocks the frames for the other queues (ixgbe, igb).
     defaults->rx.rx_drop_en = setup.rx_queues > 1 ? 1 : defaults->rx.rx_drop_en;
-    // The bonding driver allocates each member's rings on that member's node.
+    // A bond needs no NUMA node: its driver allocates each member's rings on that member's node.
     const auto numa =
         static_cast<unsigned>(is_bond ? SOCKET_ID_ANY : rte_eth_dev_socket_id(ethdev));
     for (std::uint16_t queue = 0; queue < setup.rx_queues; ++queue) {

@@ -11,8 +11,8 @@
 
 namespace posthaste::dataplane {
 
-// The requested settings. They cannot be read back, because drivers modify ethdev's copy: i40e
-// replaces autonegotiation with a list of speeds.
+// The settings requested from a device. They are kept here because drivers modify ethdev's copy:
+// i40e replaces autonegotiation with a list of speeds.
 struct DeviceSetup {
     rte_eth_conf conf{};
     std::uint16_t rx_queues = 1;
@@ -23,8 +23,9 @@ struct DeviceSetup {
     std::uint64_t members = 0;  // for a bond: bitmask of its members' port numbers
 };
 
-// The device must be stopped. Adjusts the descriptor counts in `setup` to the device's limits.
-// Queues get the driver's default thresholds; those of a bond get its members' defaults.
+// Configures a stopped device and sets up its queues. Adjusts the descriptor counts in `setup` to
+// the device's limits. Queues get the driver's default thresholds; a bond's queues get the defaults
+// of its members.
 [[nodiscard]] tl::expected<void, std::string> set_up_device(
     std::uint16_t ethdev,
     DeviceSetup& setup,

@@ -11,7 +11,8 @@ namespace posthaste::dataplane {
 
 namespace {
 
-// Indexed by ethdev number. Static, since a driver may report while its port is being closed.
+// Indexed by ethdev port number. Static, since a driver may report an event while its Port is being
+// closed.
 std::array<std::atomic<DeviceState>, RTE_MAX_ETHPORTS> states;
 std::array<std::atomic<bool>, RTE_MAX_ETHPORTS> watched_devices;
 
@@ -23,7 +24,7 @@ constexpr std::array kEvents = {RTE_ETH_EVENT_INTR_RESET,
                                 RTE_ETH_EVENT_RECOVERY_SUCCESS,
                                 RTE_ETH_EVENT_RECOVERY_FAILED};
 
-// A report never replaces a more severe state.
+// Sets the device's state to `fault`, unless its current state is more severe.
 void report_device_fault(std::uint16_t ethdev, DeviceState fault) {
     DeviceState state = states[ethdev].load();
     while (state < fault && !states[ethdev].compare_exchange_weak(state, fault)) {
@@ -53,7 +54,8 @@ void watch_device(std::uint16_t ethdev) noexcept {
     set_device_state(ethdev, DeviceState::works);
     watched_devices[ethdev] = true;
     for (const rte_eth_event_type event : kEvents) {
-        // Registration fails only without memory. The device then works until it needs a reset.
+        // Registration fails only if memory is exhausted. The device still works, but its faults go
+        // unnoticed.
         (void)rte_eth_dev_callback_register(ethdev, event, on_event, nullptr);
     }
 }

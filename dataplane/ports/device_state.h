@@ -22,7 +22,7 @@ enum class DeviceState : std::uint8_t {
     abandoned,      // a reset failed, and any further call to the driver could crash the process
 };
 
-// What the operator is told about an abandoned device.
+// Message for the operator about a device in the state `abandoned`.
 inline constexpr const char* kAbandonedAdvice =
     "its driver cannot retry a failed reset; restart the router, and power-cycle the host if the "
     "NIC still fails";
@@ -33,20 +33,24 @@ inline constexpr const char* kAbandonedAdvice =
            state != DeviceState::abandoned;
 }
 
-// Registers for the driver's reports. Call it once for each device, after probing.
+// Registers callbacks for the driver's reset, removal and recovery events, which update
+// device_state(). Call it once for each device, after probing.
 void watch_device(std::uint16_t ethdev) noexcept;
-// Call it before the device is closed.
+// Undoes watch_device(). Call it before the device is closed.
 void unwatch_device(std::uint16_t ethdev) noexcept;
 
-// True if the device is watched or abandoned, so that only its Port may call the driver.
+// True if watch_device() is in effect for the device, or its state is `abandoned`. Only the
+// device's Port may then call the driver.
 [[nodiscard]] bool is_device_claimed(std::uint16_t ethdev) noexcept;
-// If true, rte_eal_cleanup() is unsafe, because it closes all devices.
+// Whether any device is in the state `abandoned`. If so, rte_eal_cleanup() could crash, because it
+// closes all devices.
 [[nodiscard]] bool has_abandoned_device() noexcept;
 
 // Returns `works` for kNoEthdev.
 [[nodiscard]] DeviceState device_state(std::uint16_t ethdev) noexcept;
 void set_device_state(std::uint16_t ethdev, DeviceState state) noexcept;
-// Does nothing and returns false if the state is not `from`: a removed device stays `gone`.
+// Atomically changes the state from `from` to `to`. Returns false if the state is not `from`, so
+// that a concurrent change, such as to `gone`, is not overwritten.
 bool change_device_state(std::uint16_t ethdev, DeviceState from, DeviceState to) noexcept;
 
 }  // namespace posthaste::dataplane

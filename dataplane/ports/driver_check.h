@@ -10,9 +10,9 @@
 
 namespace posthaste::dataplane {
 
-// Returns an error if no driver has this name, or if the NIC does not exist or is bound to a module
-// that DPDK cannot use for it. Loads DPDK's drivers, as EAL does. `pci_devices` is a parameter for
-// tests.
+// Returns an error if DPDK has no driver for the device's name, or if the NIC does not exist or is
+// bound to a kernel module through which DPDK cannot use it. Loads DPDK's drivers, as EAL does.
+// Only tests override `pci_devices`.
 [[nodiscard]] tl::expected<void, std::string> check_driver(
     const DeviceString& device, const std::filesystem::path& pci_devices = "/sys/bus/pci/devices");
 

@@ -25,7 +25,8 @@ struct MemifQueueLayout {
     std::array<std::uint8_t, 22> before_port;
     std::uint16_t ethdev;
     std::array<std::uint8_t, 32> after_port;
-    // One of these two pointers is the interrupt handle: DPDK 26.07 has an error counter before it.
+    // The interrupt handle is one of these two words: normally the first, but the second in DPDK
+    // 26.07, which has an error counter before it.
     std::array<const void*, 2> handle;
 };
 
@@ -54,7 +55,7 @@ bool force_tap_mtu(std::uint16_t ethdev, std::uint16_t mtu) noexcept {
     if (rte_eth_dev_get_mtu(ethdev, &current) == 0 && current == mtu) {
         return true;
     }
-    // All queues point to the MTU of the device.
+    // Every transmit queue has a pointer to the device's one MTU field, so queue 0 suffices.
     const auto* const queue = static_cast<TapQueueLayout*>(rte_eth_fp_ops[ethdev].txq.data[0]);
     if (!is_dpdk_memory(queue->mtu) || *queue->mtu != current) {
         return false;
@@ -63,8 +64,8 @@ bool force_tap_mtu(std::uint16_t ethdev, std::uint16_t mtu) noexcept {
     return true;
 }
 
-// A queue has an event descriptor while it has a ring (memif_msg_receive_add_ring,
-// memif_disconnect).
+// A memif queue has a valid eventfd exactly while it is connected to a shared-memory ring (see
+// memif_msg_receive_add_ring and memif_disconnect in the driver).
 std::optional<std::uint16_t> connected_memif_queues(std::uint16_t ethdev,
                                                     std::uint16_t queues,
                                                     bool receive) noexcept {

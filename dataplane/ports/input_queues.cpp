@@ -16,7 +16,8 @@ namespace posthaste::dataplane {
 
 namespace {
 
-// Counts the inputs in the device string. The pcap driver makes a receive queue of each.
+// Counts the input files and interfaces in a pcap device string. The driver makes one receive queue
+// for each.
 unsigned pcap_inputs(const DeviceString& device) {
     unsigned inputs = 0;
     std::istringstream items(device.arguments());
@@ -48,8 +49,8 @@ bool is_af_xdp(const DeviceString& device) noexcept {
 }
 
 unsigned default_xdp_queues(const DeviceString& device, InterfaceQueues has) {
-    // With these arguments, the operator selects the queues or supplies a socket map whose size is
-    // fixed.
+    // Use one queue if the device string has any of these arguments: the operator then selects the
+    // queues, or supplies an XDP socket map of fixed size.
     for (const char* key :
          {"start_queue", "queue_count", "xdp_prog", "use_cni", "use_pinned_map"}) {
         if (device.value(key)) {
@@ -74,7 +75,8 @@ std::string unread_queues_warning(const DeviceString& device, unsigned queues) {
         const std::string inputs = std::to_string(pcap_inputs(device));
         return "the inputs of the device are " + inputs + loss + "set queues = " + inputs;
     }
-    // A port with start_queue relies on flow rules of the operator.
+    // No warning with start_queue: the operator's flow rules then steer frames to the port's
+    // queues.
     if (!is_af_xdp(device) || device.value("start_queue")) {
         return {};
     }

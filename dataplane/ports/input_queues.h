@@ -14,7 +14,8 @@
 
 namespace posthaste::dataplane {
 
-inline constexpr unsigned kPortQueuesMax = 128;  // upper limit of the `queues` key
+// The most that `queues` may be in a port's configuration.
+inline constexpr unsigned kPortQueuesMax = 128;
 
 // An interface's queue counts, as `ethtool -l` shows them.
 struct InterfaceQueues {

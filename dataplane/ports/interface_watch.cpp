@@ -22,7 +22,8 @@ namespace posthaste::dataplane {
 
 namespace {
 
-// Polling interval for all interfaces. The kernel drops notifications that come too fast.
+// Interval at which all watched interfaces are read even without a netlink notification, since the
+// kernel drops notifications that come too fast.
 constexpr int kLookMs = 1'000;
 
 using Packed = std::atomic<std::uint64_t>;
@@ -165,7 +166,8 @@ class Watcher {
         for (;;) {
             pollfd reports{.fd = reports_, .events = POLLIN, .revents = 0};
             poll(&reports, 1, kLookMs);
-            // Discard the notifications: their content may be out of date.
+            // The notifications only wake this thread. Discard them, since they may be out of date;
+            // the interfaces are queried below.
             std::array<char, 1> ignored;
             while (recv(reports_, ignored.data(), ignored.size(), MSG_DONTWAIT | MSG_TRUNC) > 0) {
             }

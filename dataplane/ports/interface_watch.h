@@ -14,7 +14,8 @@ namespace posthaste::dataplane {
 
 struct InterfaceState {
     std::uint32_t mtu = 0;
-    // Generation: increases when the name moves to another interface, or reappears after deletion.
+    // Generation number: increases whenever a different kernel interface (ifindex) gets the watched
+    // name, as after deletion and recreation.
     std::uint32_t life = 0;
     bool exists = false;
     bool link = false;  // the interface is up and has carrier
@@ -34,7 +35,8 @@ class InterfaceWatch {
     [[nodiscard]] InterfaceState state() const noexcept;
 
   private:
-    std::shared_ptr<std::atomic<std::uint64_t>> packed_;  // written by the background thread
+    // An InterfaceState packed into 64 bits. The background thread writes it.
+    std::shared_ptr<std::atomic<std::uint64_t>> packed_;
 };
 
 }  // namespace posthaste::dataplane

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// LearnedMtu: the MTU of the other end of a link, guessed from frames that were refused.
+// LearnedMtu: the MTU of the other end of a link, guessed from the lengths of frames that the link
+// refused.
 //
-// The exact value is unknown, so the next lower MTU from a table is used, and after kValidMs the
-// link's own MTU again, as in path MTU discovery: RFC 1191 (sections 6.3 and 7.1).
+// The exact value is unknown, so the guess is the largest common MTU below the refused length. It
+// expires after kValidMs, and the link's own MTU applies again. Both rules follow path MTU
+// discovery: RFC 1191 (sections 6.3 and 7.1).
 #pragma once
 
 #include <array>
@@ -18,8 +20,9 @@ class LearnedMtu {
 
     // An IP packet of this length was refused.
     constexpr void note_refused(std::uint32_t ip_bytes, std::uint64_t now_ms) noexcept {
-        // Common MTUs: jumbo frames; Ethernet, also less the headers of PPPoE, IPIP, VXLAN and
-        // WireGuard; steps for other tunnels; the minimums for IPv6 and IPv4.
+        // Common MTUs, in descending order: jumbo frames; Ethernet; Ethernet minus the headers of
+        // PPPoE, IPIP, VXLAN and WireGuard; steps of 20 bytes for other tunnels; the minimums for
+        // IPv6 and IPv4.
         constexpr std::array<std::uint32_t, 15> kUsual = {9'000,
                                                           4'352,
                                                           1'500,

@@ -35,13 +35,14 @@ void LinkMonitor::run() {
 }
 
 void LinkMonitor::query() {
-    constexpr unsigned kQueriesPerFecQuery = 10;  // FEC takes several firmware commands
+    // The FEC mode is queried less often than the link, since it takes several firmware commands.
+    constexpr unsigned kQueriesPerFecQuery = 10;
     if (device_state(ethdev_) != DeviceState::works) {
         return;
     }
     const LinkStatus previous = status();
     LinkStatus link = query_link(ethdev_);
-    // Without a link, drivers report the configured modes instead of the active one.
+    // While the link is down, drivers report the configured FEC modes instead of the active one.
     if (queries_fec_ && link.up) {
         const bool is_due = ++queries_ % kQueriesPerFecQuery == 0 || !previous.up;
         link.fec = is_due ? query_fec(ethdev_) : previous.fec;

@@ -17,7 +17,8 @@ namespace posthaste::dataplane {
 
 class LinkMonitor {
   public:
-    // Makes the first query on the calling thread. `configured` decides whether FEC is queried.
+    // Makes the first link query on the calling thread. The active FEC mode is queried too, unless
+    // `configured` is `unchanged` or `automatic`.
     LinkMonitor(std::uint16_t ethdev, Fec configured);
     // Waits for a running query. Destroy the monitor before the device is stopped or reset.
     ~LinkMonitor();

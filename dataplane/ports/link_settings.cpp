@@ -67,8 +67,8 @@ tl::expected<std::uint32_t, std::string> link_speeds_for(NicSpeed speed, bool fi
     if (flag == 0) {
         return tl::unexpected(speed_setting(speed) + " is not supported by this DPDK release");
     }
-    // Links below 10 Gbit/s are usually BASE-T, which must negotiate. They advertise only this
-    // speed.
+    // Force the speed only from 10 Gbit/s up. Slower links are usually BASE-T, which requires
+    // autonegotiation, so they negotiate and advertise only the configured speed.
     return flag | (fixed && speed >= NicSpeed::g10 ? RTE_ETH_LINK_SPEED_FIXED : 0U);
 }
 

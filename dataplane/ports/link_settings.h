@@ -31,21 +31,22 @@ enum class Fec : std::uint8_t { unchanged, automatic, off, baser, rs };
 inline constexpr std::array<std::string_view, 5> kFecNames = {
     "default", "auto", "off", "baser", "rs"};
 
-// The value for rte_eth_conf::link_speeds. `fixed`: see DeviceLimits.
+// The value for rte_eth_conf::link_speeds. With `fixed`, a speed of 10 Gbit/s or more is forced
+// instead of being advertised in autonegotiation.
 [[nodiscard]] tl::expected<std::uint32_t, std::string> link_speeds_for(NicSpeed speed, bool fixed);
 
 // For error messages: " with link_speed = 25g". Empty for an automatic speed.
 [[nodiscard]] std::string with_link_speed(NicSpeed speed);
 
-// Returns the driver's error, or 0. Call it after every start, since a start restores the default
-// mode (ice_phy_conf_link).
+// Sets the FEC mode. Returns the driver's error, or 0. Call it after every start of the device,
+// since a start restores the default mode (ice_phy_conf_link).
 [[nodiscard]] int set_fec(std::uint16_t ethdev, Fec fec);
 
 // Aligned, since clang would otherwise need libatomic for std::atomic<LinkStatus>.
 struct alignas(8) LinkStatus {
     std::uint32_t mbps = 0;  // 0: unknown
     bool up = false;
-    Fec fec = Fec::unchanged;  // unchanged: unknown
+    Fec fec = Fec::unchanged;  // the active mode; Fec::unchanged means that it is unknown
 };
 
 // On a NIC, both functions can block; see LinkMonitor. query_link() leaves `fec` unknown.

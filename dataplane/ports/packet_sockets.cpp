@@ -71,9 +71,9 @@ std::vector<int> sockets_bound_to(const std::string& interface) {
     return found;
 }
 
-// Returns the driver's memory mapping of a socket: the receive ring, then a transmit ring of the
-// same size. Empty if there are two mappings, which means that another port has taken the socket's
-// ring.
+// Returns the af_packet driver's memory mapping of a socket: the receive ring, then a transmit ring
+// of the same size. Empty unless the socket has exactly one mapping; two mean that another port has
+// already called take_receive_ring() on it.
 std::span<std::uint8_t> mapped_rings(int fd) {
     struct stat socket {};
 
@@ -97,11 +97,12 @@ std::span<std::uint8_t> mapped_rings(int fd) {
     return found.size() == 1 ? found.front() : std::span<std::uint8_t>();
 }
 
-// Maps the receive ring a second time, and replaces the driver's mapping with zero pages. Returns
-// the new mapping; if it is empty, errno has the reason.
+// Takes the receive ring away from the af_packet driver: maps the ring at a new address, and puts
+// zero pages at the old one, so that the driver sees no frames. Returns the new mapping; if it is
+// empty, errno has the reason.
 std::span<std::uint8_t> take_receive_ring(int fd, std::span<std::uint8_t> rings) noexcept {
     const std::size_t half = rings.size() / 2;
-    // The kernel maps only both rings together.
+    // The kernel can only map the receive and transmit rings together. Unmap the latter afterwards.
     void* const both = mmap(nullptr, rings.size(), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     if (both == MAP_FAILED) {
         return {};
@@ -116,13 +117,13 @@ std::span<std::uint8_t> take_receive_ring(int fd, std::span<std::uint8_t> rings)
     return own;
 }
 
-// Makes the kernel queue frames that are longer than a slot. The kernel doubles the size that it is
-// asked for, so there is room for about one GSO batch of 64 KiB for each slot.
+// Makes the kernel use the socket's receive buffer for frames that are too long for a ring slot.
+// The kernel doubles the requested buffer size, so about one GSO batch of 64 KiB fits per slot.
 void keep_long_frames(int fd, std::size_t slots) noexcept {
     constexpr std::size_t kBytesPerSlot = 32 << 10;
     constexpr std::size_t kSlotsMax = 1'024;
     const int bytes = static_cast<int>(std::min(slots, kSlotsMax) * kBytesPerSlot);
-    // Without CAP_NET_ADMIN of the host, net.core.rmem_max is the limit.
+    // SO_RCVBUFFORCE needs CAP_NET_ADMIN on the host. The fallback is capped at net.core.rmem_max.
     if (setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &bytes, sizeof bytes) != 0) {
         setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes);
     }
@@ -158,7 +159,8 @@ struct PacketSockets::Queue {
 
     PacketRing receiving;
     PacketRing::Options of;
-    std::unique_ptr<TransmitRing> transmitting;  // null: the ring is not watched
+    // Null if the socket's file descriptor is too high for watch_transmit_ring().
+    std::unique_ptr<TransmitRing> transmitting;
     QueueCallbacks callback;
 };
 

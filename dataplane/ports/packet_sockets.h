@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // PacketSockets: the sockets of an af_packet port, which DPDK's driver does not expose. Idle
-// workers sleep on them. A PacketRing receives from each instead of the driver; see
+// workers sleep on these sockets. Each socket is read by a PacketRing instead of by the driver; see
 // dataplane/trains/README.md. The class also counts frames that the kernel dropped because a ring
-// was full; the driver does not (eth_stats_get in rte_eth_af_packet.c). One thread at a time.
+// was full; the driver does not (eth_stats_get in rte_eth_af_packet.c). Not thread-safe.
 //
-// Workers get duplicate descriptors, whose numbers stay the same when the port is opened again.
+// Workers get duplicates of the file descriptors, whose numbers stay the same when the port is
+// reopened.
 //
 // The .cpp file also changes how the driver spreads frames over its sockets; see setsockopt()
 // there.
@@ -44,13 +45,14 @@ class PacketSockets {
 
     [[nodiscard]] const std::vector<int>& descriptors() const noexcept { return sockets_; }
 
-    // Returns the received and missed frames, which the driver does not count. The kernel resets
-    // its drop counter on each read, so no other code may read that counter.
+    // Returns the counts of received and missed frames, which the driver does not keep. The kernel
+    // resets its drop counter on each read, so no other code may read that counter.
     [[nodiscard]] PortStats counted() noexcept;
-    // Forgets the frames received since open(). No lcore may poll meanwhile.
+    // Zeroes the PacketRing counters of all open sockets. No lcore may poll meanwhile.
     void forget_received() noexcept;
 
-    // Length of the shortest frame that the interface has refused since the last call; 0: none.
+    // Length of the shortest frame since the last call that the interface has refused to transmit,
+    // presumably as too long; 0: none.
     [[nodiscard]] std::uint32_t take_refused() noexcept;
 
   private:
@@ -58,7 +60,7 @@ class PacketSockets {
 
     std::vector<int> sockets_;
     std::vector<std::unique_ptr<Queue>> queues_;
-    PortStats counted_;  // the kernel's drops, plus the counts of closed queues
+    PortStats counted_;  // frames that the kernel dropped, plus the counts of closed queues
 };
 
 }  // namespace posthaste::dataplane

@@ -21,10 +21,10 @@ struct VhostQueueEvent {
     bool enabled;
 };
 
-// Written by DPDK's vhost thread.
+// The queues that a vhost guest has enabled. Written by DPDK's vhost thread.
 struct alignas(64) GuestQueues {
-    std::atomic<std::uint16_t> rx{0};  // queue count, up to the last enabled queue
-    std::atomic<std::uint16_t> tx{0};  // queue count, up to the first disabled queue
+    std::atomic<std::uint16_t> rx{0};  // index of the last enabled receive queue, plus 1
+    std::atomic<std::uint16_t> tx{0};  // number of consecutive enabled transmit queues from 0
     std::array<bool, VhostQueues::kMax> rx_enabled{};
     std::array<bool, VhostQueues::kMax> tx_enabled{};
 
@@ -41,7 +41,8 @@ struct alignas(64) GuestQueues {
     }
 };
 
-// By ethdev number. Static, since the driver may report while its port is being closed.
+// Indexed by ethdev port number. Static, since the driver may report an event while its Port is
+// being closed.
 std::array<GuestQueues, RTE_MAX_ETHPORTS> guest_queues;
 
 constexpr std::array kGuestEvents = {RTE_ETH_EVENT_QUEUE_STATE, RTE_ETH_EVENT_INTR_LSC};

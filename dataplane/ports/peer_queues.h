@@ -17,14 +17,15 @@ struct PeerQueues {
     friend bool operator==(const PeerQueues&, const PeerQueues&) = default;
 };
 
-// VhostQueues: follows the queues that a guest enables. The guest may have more than the port, so
-// the device has spare receive queues. With n port queues, a poll of queue q also reads the enabled
-// queues q + n, q + 2n and so on. Control thread; destroy it before the device is closed.
+// VhostQueues: tracks the queues that a vhost guest enables. The guest may use more queues than the
+// workers poll, so the device gets extra (spare) receive queues. If workers poll n queues, a poll
+// of queue q also reads the enabled queues q + n, q + 2n and so on. Owned by the control thread;
+// destroy it before the device is closed.
 class VhostQueues {
   public:
     static constexpr std::uint16_t kMax = 128;  // VHOST_MAX_QUEUE_PAIRS
 
-    // Call it before the device is configured: from then on, a guest can connect.
+    // Construct it before the device is configured, since a guest can connect once that is done.
     VhostQueues(std::uint16_t ethdev, std::uint16_t port_queues, std::uint16_t device_queues);
     ~VhostQueues();
     VhostQueues(const VhostQueues&) = delete;
@@ -35,7 +36,8 @@ class VhostQueues {
     [[nodiscard]] PeerQueues enabled() const noexcept;
 
   private:
-    // Receive callback that also polls the spare queues. Runs on lcores.
+    // Receive callback that appends frames from the device's queues that no worker polls directly.
+    // Runs on lcores.
     static std::uint16_t read_spares(std::uint16_t ethdev,
                                      std::uint16_t queue,
                                      rte_mbuf** frames,

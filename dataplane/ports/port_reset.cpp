@@ -52,7 +52,8 @@ std::unique_ptr<Port> Port::hand_over() {
 }
 
 tl::expected<void, std::string> Port::reset() {
-    if (state() == DeviceState::recovering) {  // reported after a restart was requested
+    // The driver may have begun its own recovery after this reset was requested.
+    if (state() == DeviceState::recovering) {
         return tl::unexpected(named("the driver is recovering the device"));
     }
     // Clear the state before the reset, so that a fault reported during it leads to another reset.
@@ -100,7 +101,9 @@ tl::expected<void, std::string> Port::reset_device(bool only_restart) {
     int rc = call_device(only_restart ? rte_eth_dev_stop : rte_eth_dev_reset);
     started_ = false;
     if (rc == -ENOTSUP) {
-        rc = call_device(rte_eth_dev_stop);  // igbvf resets its device when it starts
+        // The driver has no reset operation, so only stop the device. igbvf resets its device when
+        // it is started again.
+        rc = call_device(rte_eth_dev_stop);
     } else if (rc != 0 && !only_restart && habits_->unsafe_after_failed_reset) {
         is_abandoned_ = true;
         set_device_state(ethdev_, DeviceState::abandoned);

@@ -36,15 +36,17 @@ DpdkRelease dpdk_release() noexcept {
     return RTE_VER_YEAR * 100 + RTE_VER_MONTH;
 }
 
-// A device that can filter VLANs may drop tags that it was not given: virtio under QEMU, and
-// virtual functions. Other NICs pass all tags while their filter is off or empty.
+// Whether the port uses VLANs, and the device has a VLAN filter that suits them. Some devices drop
+// tags that are not in their filter: virtio under QEMU, and virtual functions. Other NICs pass all
+// tags while their filter is off or empty.
 bool ReceiveFilters::can_filter_vlans(const rte_eth_dev_info& info) const {
     const std::set<std::uint16_t> vlans = vlans_of(options_);
     return (info.rx_offload_capa & RTE_ETH_RX_OFFLOAD_VLAN_FILTER) != 0 && *vlans.rbegin() != 0 &&
            !(habits_.vlan_filter_drops_untagged && vlans.contains(0));
 }
 
-// A bond changes the MAC addresses of its members when another member becomes the active one.
+// Some NICs bind VLAN filter entries to their current MAC address. Such a NIC cannot use the filter
+// in a bond, which changes its members' addresses at a failover.
 bool ReceiveFilters::wants_vlan_filter(const rte_eth_dev_info& info) const {
     return can_filter_vlans(info) && !(habits_.vlan_filter_keeps_mac && options_.bond_member);
 }
@@ -55,9 +57,9 @@ tl::expected<void, std::string> ReceiveFilters::set() const {
     return done ? add_virtual_macs() : done;
 }
 
-// Port::set_addresses() enables all-multicast mode, but the host silently ignores that for an
-// untrusted virtual function. The host does honour single multicast addresses. Software devices
-// have no filter and lack the operation.
+// Adds the port's multicast addresses to the device's filter. Port::set_addresses() enables
+// all-multicast mode, but for an untrusted virtual function the host silently ignores that mode and
+// honours only listed addresses. Errors are ignored, since software devices have no filter.
 void ReceiveFilters::join_groups() const {
     if (habits_.list_ends_all_multicast) {
         return;
@@ -73,8 +75,8 @@ void ReceiveFilters::join_groups() const {
         ethdev_, addresses.data(), static_cast<std::uint32_t>(addresses.size()));
 }
 
-// The bonding driver reconfigures its members, so wants_vlan_filter() does not tell whether the
-// filter is on. ethdev returns ENOSYS if it is off.
+// Adds the VLAN ids to the device's filter, even if wants_vlan_filter() is false: the bonding
+// driver reconfigures its members, so the filter may be on anyway. ENOSYS means that it is off.
 tl::expected<void, std::string> ReceiveFilters::add_vlans() const {
     rte_eth_dev_info info{};
     if (const int rc = rte_eth_dev_info_get(ethdev_, &info); rc != 0) {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// ReceiveFilters: tells a device which VLANs, multicast groups and further MAC addresses to
+// ReceiveFilters: tells a device which VLANs, multicast groups and additional MAC addresses to
 // receive, in the way that its driver needs.
 //
-// Filters are set after each start: bnxt refuses VLANs before the start, and ixgbe clears its
-// multicast list during the start. Setting them again is harmless. For the thread that owns the
-// Port.
+// Filters are set after each start of the device: bnxt refuses VLANs before the start, and ixgbe
+// clears its multicast list during the start. Setting them again is harmless. Used by the thread
+// that owns the Port.
 #pragma once
 
 #include <cstdint>

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // SocketDevice: the sockets, readers and writers of a port with `device = socket`.
 //
-// DPDK lets no program add a driver without its private headers. So the port is a net_null device,
-// which receives nothing and frees what it is given, and callbacks on its queues do the work. The
-// control thread owns this object. It makes and destroys it only while no lcore uses the port.
+// A program cannot add a driver without DPDK's private headers. So the port is a net_null device,
+// which receives nothing and frees the frames sent to it, and callbacks on its queues do the socket
+// I/O. The control thread owns this object, and creates or destroys it only while no lcore uses the
+// port.
 #pragma once
 
 #include <cstdint>
@@ -25,12 +26,12 @@ class SocketDevice {
     struct Options {
         std::span<const routing::IpAddress> addresses;
         std::uint16_t udp_port = 0;
-        std::uint16_t ethdev = 0;  // must already be configured with these queue counts
+        std::uint16_t ethdev = 0;  // must already be configured with rx_queues and tx_queues
         std::uint16_t rx_queues = 1;
         std::uint16_t tx_queues = 1;
         rte_mempool* pool = nullptr;
         routing::Mac mac;
-        bool needs_checksums = true;  // see SocketReader
+        bool needs_checksums = true;  // false if all ports are sockets, so UDP checksums are unused
     };
 
     [[nodiscard]] static tl::expected<std::unique_ptr<SocketDevice>, std::string> open(

@@ -13,11 +13,15 @@ namespace posthaste::dataplane {
 
 namespace {
 
-constexpr std::uint32_t kShortBytes = 60;   // a length that any interface accepts
-constexpr std::uint32_t kRefusedMin = 590;  // IPv4 needs an MTU of 576; shorter frames are not cut
-constexpr int kRefusalsMax = 3;             // retries, in case the receiver's queue was only full
+// Length to which a refused frame is truncated. Any interface accepts it.
+constexpr std::uint32_t kShortBytes = 60;
+// Shorter frames are never truncated: they fit IPv4's minimum MTU, 576 plus the Ethernet header.
+constexpr std::uint32_t kRefusedMin = 590;
+// Retries of a refused frame before it is truncated, in case the receiver's queue was only full.
+constexpr int kRefusalsMax = 3;
 
-// Watched rings, indexed by file descriptor. Higher descriptors are not watched.
+// The rings registered by watch_transmit_ring(), indexed by socket file descriptor. A socket with a
+// higher descriptor cannot be registered.
 std::array<std::atomic<TransmitRing*>, 4'096> rings;
 
 long start_transmission(int fd, int flags) noexcept {
@@ -29,7 +33,8 @@ TransmitRing* ring_of(int fd) noexcept {
     return index < rings.size() ? rings[index].load(std::memory_order_acquire) : nullptr;
 }
 
-// Called after the kernel has refused a frame. Runs on the lcore that sends.
+// Resumes the transmission of a ring after the kernel has refused a frame, and truncates a frame
+// that keeps being refused. Returns like sendto(). Runs on the lcore that sends.
 long send_rest(int fd, int flags) noexcept {
     TransmitRing* const ring = ring_of(fd);
     const tpacket2_hdr* last = nullptr;

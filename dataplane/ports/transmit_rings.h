@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Transmit rings of af_packet ports, and the frames that the kernel refuses in them.
+// Transmit rings of af_packet ports, and recovery from frames that the kernel refuses to send.
 //
 // The kernel sends the frames of a ring in order. If an interface refuses one, the kernel tries the
 // same frame at each later call and sends nothing behind it (tpacket_snd() in
 // net/packet/af_packet.c). A veth refuses frames that are longer than the MTU of its other end,
-// since Linux 6.6 (veth_xmit() in drivers/net/veth.c). So one message to a container with a small
-// MTU would silence its port.
+// since Linux 6.6 (veth_xmit() in drivers/net/veth.c). So one large message to a container with a
+// small MTU would block all transmission on the port.
 //
-// The .cpp file therefore replaces sendto() in this process, with which DPDK's driver starts the
-// transmission: it shortens a frame that is refused again and again, and sends the rest. The
-// receiver discards the short frame. Port::mtu() then tells workers to refuse such messages.
+// DPDK's driver starts a transmission with sendto(), so the .cpp file replaces that function in
+// this process. The replacement truncates a frame that is refused repeatedly, and sends the frames
+// behind it. The receiver discards the truncated frame. Port::mtu() then reports a lower MTU, so
+// that workers refuse messages of that size.
 #pragma once
 
 #include <atomic>
@@ -29,11 +30,12 @@ class TransmitRing {
 
     // Returns the frame that the kernel sends next; null if none is pending.
     [[nodiscard]] tpacket2_hdr* next() const noexcept;
-    // Truncates the frame, so that any interface accepts it. False: it is too short to exceed an
-    // MTU.
+    // Truncates the frame, so that any interface accepts it. Returns false and does nothing if the
+    // frame is already too short to exceed any MTU.
     [[nodiscard]] bool shorten(tpacket2_hdr& frame) noexcept;
 
-    // Length of the shortest frame that was shortened since the last call; 0: none.
+    // Original length of the shortest frame that shorten() has truncated since the last call; 0:
+    // none.
     [[nodiscard]] std::uint32_t take_refused() noexcept {
         return refused_.exchange(0, std::memory_order_relaxed);
     }
@@ -47,8 +49,9 @@ class TransmitRing {
     std::atomic<std::uint32_t> refused_{0};
 };
 
-// Starts watching a packet socket's transmit ring. Null: `fd` is too high. Call
-// forget_transmit_ring() before the driver closes the socket, while no lcore sends.
+// Registers a packet socket's transmit ring, so that refused frames in it get truncated. Returns
+// null if `fd` is too high for the table. Call forget_transmit_ring() before the driver closes the
+// socket, while no lcore sends.
 [[nodiscard]] std::unique_ptr<TransmitRing> watch_transmit_ring(int fd,
                                                                 std::span<std::uint8_t> slots,
                                                                 std::uint32_t slot_bytes);

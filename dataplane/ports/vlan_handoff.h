@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// VlanHandoff: the handoff rings of ports that are additional VLANs on a parent's device. They
-// share the parent's transmit queues. If they shared its rings too, their frames would be counted
-// for the wrong port.
+// VlanHandoff: handoff rings for a port that is an additional VLAN on another (parent) port's
+// device. Such a ring carries frames to the worker that owns a transmit queue. The VLAN port shares
+// the parent's transmit queues but not its rings, where its frames would be counted for the wrong
+// port.
 #pragma once
 
 #include <span>
@@ -22,7 +23,8 @@ class VlanHandoff {
     VlanHandoff(const VlanHandoff&) = delete;
     VlanHandoff& operator=(const VlanHandoff&) = delete;
 
-    // Replaces each ring of `workers` by a new one. Workers that shared a ring share the new one.
+    // Replaces the `handoff` ring in each entry of `workers` by a new ring. Workers that shared a
+    // ring share the new one.
     [[nodiscard]] tl::expected<void, std::string> renew(std::span<TxAssignment> workers);
     // Frees the rings and their frames. No lcore may use them.
     void clear() noexcept;

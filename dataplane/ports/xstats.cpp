@@ -27,7 +27,7 @@ std::optional<Xstats> read_xstats(std::uint16_t ethdev) {
     Xstats xstats;
     for (std::size_t i = 0; i < values.size(); ++i) {
         const std::string_view name(names[i].name, strnlen(names[i].name, sizeof names[i].name));
-        // ENA's conntrack_allowance_available is a gauge, which has no meaningful total.
+        // Skip gauges such as ENA's conntrack_allowance_available, which cannot be accumulated.
         if (!name.empty() && !name.ends_with("_available")) {
             xstats.emplace(name, values[i].value);
         }

@@ -12,7 +12,8 @@ namespace {
 
 constexpr unsigned kSlotsTried = 8;
 constexpr std::uint8_t kLocallyAdministered = 0x02;
-constexpr std::size_t kValueAt = 2;  // offset in the MAC address; the family precedes it
+// Offset of the IPv4 address or IPv6 hash in a synthetic MAC address. Byte 1 is the IP family.
+constexpr std::size_t kValueAt = 2;
 
 // MAC addresses that contain this hash are persisted across restarts, so the hash must never
 // change.

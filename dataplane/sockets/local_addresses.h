@@ -21,18 +21,19 @@ namespace posthaste::dataplane {
 
 struct LocalAddress {
     routing::IpAddress ip;
-    std::uint32_t interface = 0;  // only for a peer with a link-local address
+    std::uint32_t interface = 0;  // ifindex if the peer's address is link-local; otherwise 0
 };
 
 class LocalAddresses {
   public:
-    // Table size. If more local IPv6 addresses are in use, the kernel chooses the source address
-    // for some agents.
+    // Capacity of the table of local IPv6 addresses. If more are in use, the kernel chooses the
+    // source address of the replies to some agents.
     static constexpr unsigned kSlots = 256;
 
     [[nodiscard]] routing::Mac mac_for(const LocalAddress& local) noexcept;
 
-    // Decodes the result of mac_for(). nullopt: no address is known, so the kernel chooses one.
+    // Decodes the result of mac_for(). nullopt: the local address is unknown, so the kernel must
+    // choose the source address.
     [[nodiscard]] std::optional<LocalAddress> address_of(const routing::Mac& mac) const noexcept;
 
   private:

@@ -66,7 +66,7 @@ void write_datagram_headers(std::uint8_t* frame,
     outer::store(udp + outer::kUdpChecksum, outer::fold(pseudo));
 }
 
-// RFC 792, RFC 1191 and RFC 4443 have the formats.
+// RFC 792, RFC 1191 and RFC 4443 define the ICMP and ICMPv6 formats written here.
 std::size_t write_refusal_frame(std::uint8_t* frame,
                                 const Arrival& arrival,
                                 const Refusal& refusal) noexcept {
@@ -88,7 +88,8 @@ std::size_t write_refusal_frame(std::uint8_t* frame,
     }
     outer::store_be16(icmp + 6, refusal.mtu);
 
-    // The socket does not report the datagram's length, so quote a length just above the MTU.
+    // The ICMP error quotes the headers of the failed datagram. The socket does not report that
+    // datagram's length, so use a length just above the MTU.
     const std::uint32_t udp_bytes =
         std::max<std::uint32_t>(refusal.mtu, ip_udp_bytes) + 1 - ip_udp_bytes + outer::kUdpBytes;
     std::uint8_t* const quoted = icmp + outer::kIcmpBytesMin;

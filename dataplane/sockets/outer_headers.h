@@ -23,7 +23,8 @@ struct Arrival {
     std::uint8_t traffic_class = 0;
 };
 
-// Writes outer_bytes(family, false) bytes. The UDP checksum is partial, as on a veth.
+// Writes untagged Ethernet, IP and UDP headers: outer_bytes(family, false) bytes. The UDP checksum
+// covers only the pseudo-header, as in a frame from a veth.
 void write_datagram_headers(std::uint8_t* frame,
                             const Arrival& arrival,
                             std::uint32_t payload_bytes) noexcept;
@@ -31,9 +32,9 @@ void write_datagram_headers(std::uint8_t* frame,
 // An error about a datagram that could not be delivered to the peer.
 struct Refusal {
     routing::IpAddress reporter;
-    std::uint16_t mtu = 0;                  // the path MTU; 0: the peer is unreachable
+    std::uint16_t mtu = 0;                  // path MTU that was exceeded; 0: peer unreachable
     std::span<const std::uint8_t> quote{};  // the start of the datagram's payload
-    bool has_no_host = false;               // host unreachable; false: only its UDP port is closed
+    bool has_no_host = false;               // true: host unreachable; false: port unreachable
 };
 
 // Writes the error as an ICMP or ICMPv6 frame. Returns the frame's length.

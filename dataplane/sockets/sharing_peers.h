@@ -2,9 +2,10 @@
 // SharingPeers: the agents and routers that accept shared datagrams (several frames in one UDP
 // datagram) from a socket port.
 //
-// The writers learn this from the acks and path replies that they send, so only a request that the
-// router has accepted counts. Lock-free, for any worker. A peer whose slot is taken by another gets
-// one frame per datagram until its next heartbeat or path test.
+// A peer offers this in a request, such as a heartbeat or path test. SocketWriter records the offer
+// when it sends the router's response, so rejected requests do not count. Lock-free, for any
+// worker. A peer whose entry is overwritten by a hash collision gets one frame per datagram until
+// its next offer.
 #pragma once
 
 #include <array>
@@ -42,7 +43,8 @@ class SharingPeers {
         std::uint64_t hash_;
     };
 
-    // `is_nearby`: the peer is an agent on loopback or on an uncongested LAN.
+    // Records whether the peer accepts shared datagrams (`shares`). `is_nearby`: the peer is an
+    // agent on loopback or on an uncongested LAN.
     void set(Key peer, bool shares, std::uint64_t now_ms, bool is_nearby = false) noexcept {
         if (shares || has(peer, now_ms)) {
             const std::uint64_t slot =
@@ -57,14 +59,15 @@ class SharingPeers {
         return (slot & kTagMask) == peer.tag() && left <= seconds(kValidMs) + 1;
     }
 
-    // Only meaningful if has(peer).
+    // Returns the `is_nearby` that was passed to set(). Only meaningful if has(peer).
     [[nodiscard]] bool is_nearby(Key peer) const noexcept {
         return (slots_[peer.slot()].load(std::memory_order_relaxed) & kNearby) != 0;
     }
 
   private:
     static constexpr unsigned kSlotBits = 15;
-    // A slot holds the rest of the hash, the kNearby flag, and the expiry time in seconds.
+    // A table entry holds, from high bits to low: hash bits that identify the peer, the kNearby
+    // flag, and the expiry time in seconds (24 bits).
     static constexpr std::uint64_t kTimeMask = (1U << 24) - 1;
     static constexpr std::uint64_t kNearby = kTimeMask + 1;
     static constexpr std::uint64_t kTagMask = ~(kNearby | kTimeMask);

@@ -9,8 +9,8 @@ namespace posthaste::dataplane {
 
 inline constexpr routing::Mac kSocketPeerMac{{0x02, 0, 0, 0, 0, 0x01}};
 
-// The MAC address of a peer router that would lose a GSO batch arriving unsegmented, as over a
-// veth. Such a router is sent single datagrams.
+// The synthetic MAC address that marks a peer router as unable to receive an unsegmented GSO batch,
+// which a veth would deliver. Datagrams to that router are sent one by one.
 inline constexpr routing::Mac kSocketPeerWithoutGsoMac{{0x02, 0, 0, 0, 0, 0x02}};
 
 }  // namespace posthaste::dataplane

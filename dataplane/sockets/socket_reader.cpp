@@ -24,8 +24,9 @@ using routing::IpAddress;
 
 namespace {
 
-// A send on another worker, or this worker's own sleep, may consume the socket's error code. The
-// errors stay in the error queue, so that queue is also polled at this frequency.
+// How often a socket's error queue is polled. A failed read also announces a queued error, but is
+// not reliable: a send by another worker, or this worker's sleep on the socket, may clear the
+// socket's pending error code first.
 constexpr std::uint64_t kErrorReadsPerSecond = 4'000;
 
 template <typename T>
@@ -136,7 +137,9 @@ unsigned SocketReader::cut(std::span<rte_mbuf*> frames) noexcept {
         const std::uint32_t segment = details.segment_bytes != 0 ? details.segment_bytes : total;
         const auto headers =
             static_cast<std::uint32_t>(routing::outer_bytes(details.arrival.peer.family, false));
-        std::array<std::uint8_t, 64> head{};  // outer headers, reused for frames of equal length
+        // The synthetic Ethernet, IP and UDP headers, reused for consecutive frames of equal
+        // length.
+        std::array<std::uint8_t, 64> head{};
         std::uint32_t head_is_for = UINT32_MAX;
         do {
             const std::span next = next_frame(segment);
@@ -145,8 +148,8 @@ unsigned SocketReader::cut(std::span<rte_mbuf*> frames) noexcept {
                 write_datagram_headers(head.data(), details.arrival, bytes);
             }
             if (rte_mbuf* const frame = rte_pktmbuf_alloc(pool_)) [[likely]] {
-                // A datagram that does not fit is truncated. Its sender then gets the error
-                // too-large.
+                // A frame that does not fit the mbuf is truncated. The router then answers its
+                // sender with the error `too-large`.
                 const std::uint32_t kept = std::min(bytes, rte_pktmbuf_tailroom(frame) - headers);
                 auto* const start = rte_pktmbuf_mtod(frame, std::uint8_t*);
                 routing::outer::store(start, head);
@@ -178,7 +181,9 @@ SocketReader::Details SocketReader::details_of(const UdpSocket& socket, msghdr& 
                      .peer_port = from.port(),
                      .own_port = socket.port()}};
     Arrival& arrival = details.arrival;
-    // A broadcast or multicast destination stays in the frame, so that the worker drops it.
+    // Encodes a unicast destination address in the peer's synthetic MAC address, for replies. A
+    // broadcast or multicast destination goes into the IP header, so that the worker drops the
+    // frame.
     const auto note_destination = [&](const LocalAddress& local, bool is_unicast) {
         if (is_unicast) {
             arrival.peer_mac = locals_.mac_for(local);
@@ -251,8 +256,8 @@ unsigned SocketReader::read_errors(UdpSocket& socket, std::span<rte_mbuf*> frame
     return count;
 }
 
-// Converts a socket error into an ICMP frame; null for errors that the router does not use. ip(7)
-// and ipv6(7) describe the message.
+// Converts a message from the socket's error queue into an ICMP frame; null for errors that the
+// router does not use. See IP_RECVERR in ip(7) and IPV6_RECVERR in ipv6(7) for the format.
 rte_mbuf* SocketReader::frame_of_error(UdpSocket& socket,
                                        msghdr& message,
                                        std::span<const std::uint8_t> quote) noexcept {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // SocketReader: one receive queue of a socket port. It reads datagrams with recvmmsg(), splits GSO
-// batches (trains) and shared datagrams into frames, and turns socket errors into ICMP frames.
-// Owned by one worker.
+// batches (trains) and shared datagrams (several frames in one datagram) into frames, and turns
+// socket errors into ICMP frames. Owned by one worker.
 #pragma once
 
 #include <sys/socket.h>
@@ -29,8 +29,9 @@ class SocketReader {
         routing::Counter no_mbuf;
     };
 
-    // `sockets`: one for each address of the port. `needs_checksums`: frames may leave through a
-    // port that is not a socket. All arguments must outlive the reader.
+    // `sockets`: one for each address of the port. `needs_checksums`: the router also has a port
+    // that is not a socket, so the UDP checksums of received frames must be completed. All
+    // arguments must outlive the reader.
     SocketReader(std::span<UdpSocket* const> sockets,
                  LocalAddresses& locals,
                  rte_mempool* pool,
@@ -45,10 +46,11 @@ class SocketReader {
 
   private:
     static constexpr unsigned kBatch = 32;
-    // Target size of one read. Fewer large GSO batches are read at once, to fit the CPU's cache.
+    // Target number of bytes per recvmmsg(), so that the data fits the CPU's cache. After large GSO
+    // batches, the next call asks for fewer than kBatch messages.
     static constexpr std::uint32_t kBatchBytes = 192 * 1'024;
-    // Larger than any GSO batch, and not a power of two, which would map all slots to the same
-    // cache sets.
+    // Size of one receive buffer. Larger than any GSO batch, and not a power of two, which would
+    // map all buffers to the same cache sets.
     static constexpr std::size_t kSlotBytes = 65'536 + 320;
 
     struct Envelope {
@@ -78,16 +80,17 @@ class SocketReader {
     rte_mempool* pool_;
     routing::Mac own_mac_;
     std::uint64_t checksum_flags_;
-    std::unique_ptr<std::uint8_t[]> slots_;  // receive buffers; resident only once written
+    // kBatch receive buffers. Left uninitialized, so that pages take up memory only once written.
+    std::unique_ptr<std::uint8_t[]> slots_;
     std::array<mmsghdr, kBatch> messages_{};
     std::array<Envelope, kBatch> envelopes_{};
     std::size_t turn_ = 0;  // index of the socket that was read last
     unsigned asked_ = kBatch;
     unsigned filled_ = 0;       // messages that the last recvmmsg() returned
-    unsigned current_ = 0;      // index of the message being split
-    std::uint32_t offset_ = 0;  // read position in that message, in bytes
+    unsigned current_ = 0;      // index in messages_ of the message being split into frames
+    std::uint32_t offset_ = 0;  // read position in messages_[current_], in bytes
     std::uint32_t datagram_end_ = 0;
-    bool is_shared_ = false;   // the current datagram is a shared datagram
+    bool is_shared_ = false;   // the current datagram may hold several frames and padding
     std::uint64_t flags_ = 0;  // ol_flags for the frames of the last read
     std::uint64_t errors_due_tsc_ = 0;
     std::uint64_t error_interval_tsc_;

@@ -26,7 +26,9 @@ namespace outer = routing::outer;
 
 namespace {
 
-constexpr std::uint64_t kCareMs = 10'000;  // how long takes_care() lasts after trouble with a host
+// How long after a failed send the writer keeps checking whether each destination host needs a
+// spare socket or cannot take GSO.
+constexpr std::uint64_t kCareMs = 10'000;
 
 // Source of padding bytes. No datagram is longer than this.
 constinit std::array<std::uint8_t, SocketWriter::kPayloadBytesMax> zeros{};
@@ -37,8 +39,9 @@ WireHeader* header_of(const iovec& payload) noexcept {
                                                  : nullptr;
 }
 
-// Whether the frame is a packet of posthaste-link. Such packets never share a datagram:
-// posthaste-link detects a small path MTU when its short packets arrive and its long ones do not.
+// Whether the frame belongs to the tunnel program posthaste-link. Such a frame always gets a
+// datagram of its own: posthaste-link detects a small path MTU when its short frames arrive and its
+// long ones do not.
 bool is_of_link(const WireHeader& header) noexcept {
     constexpr std::uint8_t kProxy = 0x0e;
     return (header.performative == kProxy || header.performative == routing::kInform) &&
@@ -46,8 +49,9 @@ bool is_of_link(const WireHeader& header) noexcept {
                             (header.flags & routing::flag::relayed));
 }
 
-// Flags for two kinds of frame that must not be in the same GSO batch; see "Jumbo datagrams" in
-// routing/agent-protocol.md.
+// Results of size_kind_of(): a reliable frame above 1,500 bytes, and an unreliable frame of
+// standard size. They must not be in one GSO batch: padding would make the small frame a jumbo
+// datagram, and nobody would retransmit it if the path MTU shrank.
 constexpr unsigned kReliableJumbo = 1;
 constexpr unsigned kUnreliableStandard = 2;
 
@@ -61,8 +65,9 @@ unsigned size_kind_of(const WireHeader* header, std::uint32_t bytes) noexcept {
     return is_reliable ? 0 : kUnreliableStandard;
 }
 
-// Whether the frame may go into a shared datagram. Probes and path tests may not, since they test a
-// path's MTU. Nor may a frame on a detour, whose header does not give its length.
+// Whether the frame may share a datagram with other frames. Probes and path tests may not, since
+// they test a path's MTU. Nor may a frame on a detour (via an intermediate router), since its
+// header does not give its length.
 bool may_share(const WireHeader* header) noexcept {
     return header != nullptr && static_cast<Type>(header->type) == Type::message &&
            (header->flags & routing::flag::probe) == 0 && !is_of_link(*header);
@@ -78,12 +83,13 @@ void add_control(msghdr& message, int level, int type, const T& value) noexcept 
     message.msg_controllen += CMSG_SPACE(sizeof value);
 }
 
-// Returns the number of messages sent, or -1 if the kernel has refused the first one. An ICMP error
-// for an earlier datagram makes one later call fail (sock_error()). So a failure counts only if it
-// recurs.
+// Calls sendmmsg(). Returns the number of messages sent, or -1 if the kernel has refused the first
+// one. A failed call is retried, because an ICMP error for an earlier datagram makes one later call
+// fail (sock_error() in Linux).
 int send_messages(int fd, std::span<mmsghdr> messages) noexcept {
     constexpr unsigned kTries = 2;
-    constexpr unsigned kTriesAfterRefusal = 16;  // ECONNREFUSED is never about this datagram
+    // ECONNREFUSED always reports an earlier datagram, so it is retried more often.
+    constexpr unsigned kTriesAfterRefusal = 16;
     for (unsigned tries = 1;; ++tries) {
         const int sent = sendmmsg(fd, messages.data(), static_cast<unsigned>(messages.size()), 0);
         if (sent >= 0 || errno == EAGAIN ||
@@ -134,7 +140,8 @@ inline bool SocketWriter::needs_spare(const Way& way) noexcept {
 }
 
 unsigned SocketWriter::send(std::span<rte_mbuf*> frames) noexcept {
-    // An mbuf chain is sent alone, since there is only one `joined_` buffer.
+    // An mbuf chain is sent in a call of its own: its payload is copied into the `joined_` buffer,
+    // which has room for only one payload.
     frames = frames.first(std::min<std::size_t>(frames.size(), kFramesMax));
     const auto chain =
         std::ranges::find_if(frames, [](const rte_mbuf* frame) { return frame->nb_segs > 1; });
@@ -155,7 +162,9 @@ unsigned SocketWriter::send(std::span<rte_mbuf*> frames) noexcept {
     return done;
 }
 
-// The router wrote these headers, so they have no VLAN tag, IP option or extension header.
+// Reads the frame's destination from its headers, and selects the socket that has the frame's
+// source address. The router wrote these headers, so they have no VLAN tag, IP option or extension
+// header.
 SocketWriter::Way SocketWriter::way_of(const rte_mbuf& frame) const noexcept {
     const auto* const bytes = rte_pktmbuf_mtod(&frame, const std::uint8_t*);
     const std::uint8_t* const ip = bytes + outer::kEthernetBytes;
@@ -192,8 +201,9 @@ LinkSpeed& SocketWriter::speed_to(const routing::IpAddress& ip) noexcept {
     return host.speed;
 }
 
-// Negotiates shared datagrams in outgoing path tests, acks and path replies. Only the writer knows
-// that a frame leaves through a socket port, whose reader accepts shared datagrams.
+// Negotiates shared datagrams (several frames per datagram): adds this port's offer to an outgoing
+// path test, and records a peer's offer when the ack or path reply to it goes out. This is done
+// here because only socket ports can receive shared datagrams.
 void SocketWriter::agree_on_sharing(const Way& way, WireHeader& header) noexcept {
     const auto type = static_cast<Type>(header.type);
     if (type == Type::path_test) {
@@ -250,8 +260,8 @@ void SocketWriter::join_train(const Way& way, Payload& payload) noexcept {
     payload = {payload.bytes, last, 0, true};
 }
 
-// Lists the frames and padding of a GSO batch in `room`, and returns the part that is used. Sets
-// kBeginsSharedDatagram in the first frame of each shared datagram.
+// Fills `room` with iovecs for the frames and padding of a GSO batch, and returns the iovecs used.
+// Sets kBeginsSharedDatagram in the first frame of each shared datagram.
 std::span<iovec> SocketWriter::lay_out(const TrainLayout& layout,
                                        std::span<const Payload* const> payloads,
                                        std::span<iovec> room) noexcept {
@@ -363,7 +373,7 @@ void SocketWriter::address(Train& train,
 
 unsigned SocketWriter::send_trains() noexcept {
     unsigned done = 0;
-    unsigned end = 0;  // index after the last train that one system call can send
+    unsigned end = 0;  // index after the last GSO batch (train) of the next sendmmsg()
     while (done < train_count_) {
         Train& train = trains_[done];
         const std::uint32_t frames = train.layout.frames();
@@ -415,14 +425,15 @@ int SocketWriter::send_by_spare(Train& train, std::span<iovec> parts) noexcept {
     mmsghdr message{};
     address(train, parts, message.msg_hdr, true);
     const int error = spares_of(*train.way.socket).send(message, now_ms_);
-    // Retry on the port's main socket, so that the SocketReader learns the MTU from that socket's
-    // error queue. The error is reported even while the send buffer is full.
+    // After EMSGSIZE on the spare socket, repeat the send on the port's main socket, so that the
+    // SocketReader learns the MTU from the main socket's error queue. The kernel reports EMSGSIZE
+    // even while the send buffer is full.
     const bool is_too_long = error == EMSGSIZE && parts.size() == 1;
     return is_too_long && send_messages(train.way.socket->fd(), {&message, 1}) > 0 ? 0 : error;
 }
 
-// Retries on a spare socket after the port's main socket failed. Other hosts may have filled the
-// main socket, or caused a run of ICMP errors on it.
+// Retries on a spare socket after a send on the port's main socket failed with `error`, if traffic
+// to other hosts may be the cause: it can fill the send buffer or trigger ICMP errors.
 int SocketWriter::recover(Train& train, std::span<iovec> parts, int error) noexcept {
     const bool may_be_of_others = error == EAGAIN || error == EHOSTUNREACH ||
                                   error == ENETUNREACH || error == ECONNREFUSED || error == EACCES;
@@ -452,7 +463,8 @@ void SocketWriter::send_singly(Train& train) noexcept {
 void SocketWriter::count_refused(const Way& way, int error, unsigned frames) noexcept {
     refused_ += frames;
     counters_.errors.add(frames);
-    if (error == ENOBUFS) {  // also returned if the queue of the host's link is full
+    // ENOBUFS: too much is queued for this host, in its spare socket or in the interface's queue.
+    if (error == ENOBUFS) {
         counters_.stuck_host[0].set(outer::load<std::uint64_t>(way.peer.bytes.data()));
         counters_.stuck_host[1].set(outer::load<std::uint64_t>(&way.peer.bytes[8]));
         counters_.stuck_family.set(static_cast<std::uint64_t>(way.peer.family));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// SocketWriter: one transmit queue of a socket port. It strips the frames' outer headers, combines
-// the frames for each peer into shared datagrams and GSO batches (trains), and sends them with
-// sendmmsg(). Owned by one worker.
+// SocketWriter: one transmit queue of a socket port. It strips the frames' Ethernet, IP and UDP
+// headers, combines the frames for each peer into shared datagrams (several frames in one datagram)
+// and GSO batches (trains), and sends them with sendmmsg(). Owned by one worker.
 #pragma once
 
 #include <sys/socket.h>
@@ -25,16 +25,16 @@ namespace posthaste::dataplane {
 
 class SocketWriter {
   public:
-    static constexpr unsigned kFramesMax = 256;  // per call of send()
+    static constexpr unsigned kFramesMax = 256;  // the most frames that one send() handles
     static constexpr unsigned kPayloadBytesMax = 9'000;
 
     struct Counters {
         routing::Counter frames;
         routing::Counter bytes;
         routing::Counter errors;  // frames that were not sent
-        routing::Counter stuck;   // subset of errors: the host has too much queued in the kernel
-        routing::Counter stuck_at_ms;                // time of the last stuck frame
-        std::array<routing::Counter, 2> stuck_host;  // IP address of that frame's host
+        routing::Counter stuck;   // errors due to too much data queued for the destination host
+        routing::Counter stuck_at_ms;                // time of the last frame counted in `stuck`
+        std::array<routing::Counter, 2> stuck_host;  // that frame's destination IP, in two halves
         routing::Counter stuck_family;
     };
 
@@ -45,8 +45,8 @@ class SocketWriter {
 
     // Returns the number of frames that were sent or dropped, which the caller frees. Reorders
     // `frames` so that these come first; frames to one peer keep their order. Frames are left
-    // unsent if the send buffer is full and there are no spare sockets, if there are more than
-    // kFramesMax, or if one is an mbuf chain, which needs a call of its own.
+    // unsent if the send buffer is full and no SpareSockets are open, if more than kFramesMax are
+    // passed, or if one is an mbuf chain, which needs a call of its own.
     [[nodiscard]] unsigned send(std::span<rte_mbuf*> frames) noexcept;
 
     // Any thread may read the counters.
@@ -68,7 +68,7 @@ class SocketWriter {
     struct Train {
         Way way;
         bool peer_shares = false;
-        unsigned size_kinds = 0;  // size_kind_of() of all its frames, ORed
+        unsigned size_kinds = 0;  // bitwise OR of its frames' size_kind_of(): jumbo or standard
         TrainLayout layout;
         std::uint16_t first = 0;  // index of its first frame in ordered_
         std::span<iovec> parts;   // frames and padding
@@ -86,18 +86,18 @@ class SocketWriter {
         LinkSpeed speed;
     };
 
-    // A frame without its outer headers.
+    // A frame without its Ethernet, IP and UDP headers.
     struct Payload {
         iovec bytes;
         std::uint16_t train;
-        std::uint16_t place;  // index of the frame within that train
+        std::uint16_t place;  // index of the frame within its GSO batch, trains_[train]
         bool begins_datagram;
     };
 
     void begin_care() noexcept;
 
-    // Whether a recent send failure means that some host may need a spare socket or single
-    // datagrams.
+    // Whether a send has failed recently. If so, the writer must check for each destination host
+    // whether to use a spare socket or to send without GSO.
     [[nodiscard]] bool takes_care() const noexcept { return now_ms_ < care_until_ms_; }
 
     [[nodiscard]] SpareSockets& spares_of(const UdpSocket& socket) noexcept;
@@ -116,7 +116,7 @@ class SocketWriter {
                  std::span<iovec> parts,
                  msghdr& message,
                  bool by_spare = false) const noexcept;
-    // Returns the number of trains that were sent or dropped.
+    // Sends the GSO batches in trains_. Returns how many of them were sent or dropped.
     [[nodiscard]] unsigned send_trains() noexcept;
     // send_by_spare() and recover() return 0 or an errno.
     [[nodiscard]] int send_by_spare(Train& train, std::span<iovec> parts) noexcept;
@@ -133,14 +133,17 @@ class SocketWriter {
     unsigned train_count_ = 0;
     std::uint64_t refused_ = 0;  // frames dropped in the current send()
     std::array<Train, kFramesMax> trains_{};
-    std::array<mmsghdr, kFramesMax> messages_{};              // one per train
-    std::array<iovec, 2 * kFramesMax> parts_{};               // grouped by train
-    std::array<rte_mbuf*, kFramesMax> ordered_{};             // the frames, grouped by train
-    std::array<std::uint16_t, 2 * kFramesMax> last_train_{};  // newest train, by hash of the peer
-    std::array<std::uint8_t, kPayloadBytesMax> joined_{};  // contiguous copy of a chain's payload
-    std::array<SpareSockets, 2> spares_;                   // IPv4, IPv6
-    std::array<HostWithoutGso, 61> without_gso_{};         // indexed by hash of the host
-    std::array<HostSpeed, 251> speeds_{};                  // indexed by hash of the host
+    std::array<mmsghdr, kFramesMax> messages_{};  // one per entry of trains_
+    std::array<iovec, 2 * kFramesMax> parts_{};   // storage for Train::parts
+    // The frames of the current send(), grouped by GSO batch.
+    std::array<rte_mbuf*, kFramesMax> ordered_{};
+    // For each peer, by hash: the index in trains_ of its newest GSO batch.
+    std::array<std::uint16_t, 2 * kFramesMax> last_train_{};
+    // Contiguous copy of the payload of an mbuf chain.
+    std::array<std::uint8_t, kPayloadBytesMax> joined_{};
+    std::array<SpareSockets, 2> spares_;            // IPv4, IPv6
+    std::array<HostWithoutGso, 61> without_gso_{};  // indexed by hash of the host
+    std::array<HostSpeed, 251> speeds_{};           // indexed by hash of the host
     Counters counters_;
 };
 

@@ -17,15 +17,15 @@ namespace {
 
 constexpr std::size_t kHostsInSet = 8;
 
-// A host is stuck, and its datagrams are dropped, if it has kStuckBytes queued and none have left
-// for kStuckMs.
+// Further datagrams to a host are dropped if it has at least kStuckBytes queued in its spare socket
+// and none of those bytes have been transmitted for kStuckMs.
 constexpr std::uint32_t kStuckBytes = 16 * 1'024;
 constexpr std::uint64_t kStuckMs = 100;
-// How long a host stays off the main socket after a drop. Longer than the 3 s after which Linux
-// gives up on a neighbour and frees its datagrams.
+// How long datagrams to a host avoid the port's main socket after one was dropped. Longer than the
+// 3 s after which Linux gives up resolving a neighbour and frees the datagrams queued for it.
 constexpr std::uint64_t kKeptAfterLossMs = 5'000;
-// A host whose queue has not been empty for longer than this is not just sending a burst, and gets
-// no further spare socket.
+// A host that has had data queued for longer than this is not just receiving a burst. It may not
+// move to another spare socket when its current one is full.
 constexpr std::uint64_t kLongestBurstMs = 100;
 constexpr unsigned kMovesInBurstMax = 15;
 
@@ -68,8 +68,9 @@ SpareSockets::Host& SpareSockets::place_of(const routing::IpAddress& ip) noexcep
     });
 }
 
-// The kernel does not report which host's bytes have left a spare socket. So each host on that
-// socket is credited with all bytes that left, and no host is blamed for the bytes of another.
+// Subtracts the bytes that the host's spare socket has transmitted from `host.bytes`. The kernel
+// does not report which host they were for, so every host on the socket is credited with all of
+// them. A host thus never appears stuck because of data queued for another.
 void SpareSockets::update(Host& host, std::uint64_t now_ms) noexcept {
     if (host.bytes > 0) {
         Spare& spare = spares_[host.spare];
@@ -113,8 +114,8 @@ void SpareSockets::move_to_emptiest(Host& host, std::uint64_t now_ms) noexcept {
     host.drained = emptiest->drained;
 }
 
-// Whether the host may move from its full spare socket to another: if other hosts filled the
-// socket, or during a burst to several agents on the host.
+// Whether traffic to the host may move from its full spare socket to another one. It may if traffic
+// to other hosts filled the socket, or during a burst to several agents on this host.
 bool SpareSockets::may_move(const Host& host, std::uint64_t now_ms) const noexcept {
     if (now_ms - host.empty_at_ms > kLongestBurstMs || host.moves >= kMovesInBurstMax) {
         return false;

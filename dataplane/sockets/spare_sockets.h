@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// SpareSockets: additional send buffers for one transmit queue and IP version. They isolate hosts
-// whose datagrams stay queued in the kernel, to avoid head-of-line blocking; README.md has the
-// rules. The control thread opens them, and one worker uses them.
+// SpareSockets: extra send-only sockets for one transmit queue and IP version. A host whose
+// datagrams stay queued in the kernel, as during ARP, is served from one of these, so that it
+// cannot fill the main socket's send buffer and block other hosts. README.md has the rules. The
+// control thread opens them, and one worker uses them.
 #pragma once
 
 #include <array>
@@ -26,19 +27,19 @@ class SpareSockets {
 
     [[nodiscard]] bool empty() const noexcept { return spares_.empty(); }
 
-    // Whether the host must use a spare instead of the port's main socket.
+    // Whether datagrams to `ip` must go through a spare socket instead of the port's main socket.
     [[nodiscard]] bool keeps(const routing::IpAddress& ip, std::uint64_t now_ms) noexcept;
 
-    // Sends on the host's spare; requires !empty(). Returns 0 or an errno. ENOBUFS: the host has
-    // too much queued in the kernel.
+    // Sends on the spare socket assigned to the destination host; requires !empty(). Returns 0 or
+    // an errno. ENOBUFS: too much data for that host is queued in the kernel.
     [[nodiscard]] int send(mmsghdr& message, std::uint64_t now_ms) noexcept;
 
   private:
-    // Byte counts are the kernel's, and include its per-datagram overhead.
+    // A spare socket. Its byte counts come from the kernel, and include per-datagram overhead.
     struct Spare {
         std::unique_ptr<UdpSocket> socket;
-        std::uint32_t bytes = 0;    // queued at the last measurement
-        std::uint64_t drained = 0;  // total bytes seen to leave
+        std::uint32_t bytes = 0;    // in the send buffer at the last measure()
+        std::uint64_t drained = 0;  // total bytes that have been seen to leave the send buffer
 
         // Updates `bytes` and `drained`. Returns the increase of `bytes`.
         std::uint32_t measure() noexcept;
@@ -47,17 +48,17 @@ class SpareSockets {
     struct Host {
         routing::IpAddress ip;
         std::uint8_t spare = 0;
-        std::uint8_t moves = 0;  // moves to another spare since `empty_at_ms`
+        std::uint8_t moves = 0;  // changes of spare socket since the host last had nothing queued
         std::uint16_t last_port = 0;
-        bool to_several = false;    // has used several UDP ports on its current spare
-        std::uint32_t bytes = 0;    // lower bound on its bytes queued in the spare
+        bool to_several = false;    // its current spare socket has sent to several of its UDP ports
+        std::uint32_t bytes = 0;    // lower bound on the bytes queued for it in that spare socket
         std::uint64_t drained = 0;  // Spare::drained when `bytes` was computed
         std::uint64_t empty_at_ms = 0;
         std::uint64_t progress_at_ms = 0;
         std::uint64_t kept_until_ms = 0;
     };
 
-    // Returns the host's entry, or else the entry to evict for it.
+    // Returns the entry of hosts_ for `ip`. If there is none, returns the entry to overwrite.
     [[nodiscard]] Host& place_of(const routing::IpAddress& ip) noexcept;
     void update(Host& host, std::uint64_t now_ms) noexcept;
     void move_to_emptiest(Host& host, std::uint64_t now_ms) noexcept;

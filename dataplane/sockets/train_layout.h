@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // TrainLayout: arranges the frames for one peer into the datagrams of a GSO batch (train). All
-// datagrams but the last must have the same length, so shorter ones are padded.
-// routing/wire-format.md has the rules.
+// datagrams but the last must have the same length, so shorter ones are padded. See "Shared
+// datagrams" in routing/wire-format.md for the rules.
 #pragma once
 
 #include <algorithm>
@@ -56,12 +56,17 @@ class TrainLayout {
     }
 
   private:
-    static constexpr std::uint32_t kFitsAnyPath = 548;
+    static constexpr std::uint32_t kFitsAnyPath = 548;  // UDP payload at IPv4's minimum MTU of 576
     static constexpr std::uint32_t kBytesMax = 65'507;  // the largest UDP payload
     static constexpr std::uint32_t kDatagramsMax = 64;  // UDP_MAX_SEGMENTS before Linux 6.9
-    static constexpr std::uint32_t kOuterBytes = 42;  // header bytes that a frame saves by sharing
+    // Size of the Ethernet, IPv4 and UDP headers, which a frame saves by joining another's
+    // datagram.
+    static constexpr std::uint32_t kOuterBytes = 42;
+    // Sharing::little_padding allows padding of 1/16 of the frames' bytes, plus the header bytes
+    // that they save by sharing datagrams.
     static constexpr std::uint32_t kPaddingShare = 16;
-    // The most padding, in bytes, that one frame may add to a batch of jumbo datagrams.
+    // The most padding, in bytes, that one frame may add to a batch of datagrams above
+    // kEthernetMtu.
     static constexpr std::uint32_t kJumboPaddingMax = 4'096;
 
     [[nodiscard]] std::uint32_t padding() const noexcept { return bytes() - before_last_ - last_; }
@@ -78,8 +83,8 @@ class TrainLayout {
 
     Sharing sharing_ = Sharing::none;
     bool has_gso_ = false;
-    // Size limit of a datagram: the length of the longest frame, or kFitsAnyPath if that is more.
-    // So frames can share datagrams without knowledge of the path MTU.
+    // Size limit of a datagram: the length of the longest frame, or kFitsAnyPath if that is more. A
+    // datagram of several frames thus fits every path that its frames would fit individually.
     std::uint32_t room_ = 0;
     std::uint32_t segment_ = 0;      // length of the longest datagram
     std::uint32_t before_last_ = 0;  // frame bytes in all datagrams but the last

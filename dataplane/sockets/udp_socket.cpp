@@ -121,8 +121,9 @@ IpAddress UdpSocket::spare_address(Family family) noexcept {
                : IpAddress{{0xff, 0x15, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0x47, 0x47}, family};
 }
 
-// Spare sockets are bound to spare_address(). If bound to this socket's address, they would get
-// some of its datagrams and ICMP errors, and slow the kernel's socket lookup for each datagram.
+// Spare sockets are bound to an unused multicast address, spare_address(). If bound to this
+// socket's address, they would get some of its datagrams and ICMP errors, and slow the kernel's
+// socket lookup for each datagram.
 std::unique_ptr<UdpSocket> UdpSocket::open_spare() const {
     constexpr int kLinuxBufferBytes = 212'992;
     const IpAddress group = spare_address(address_.family);
@@ -136,8 +137,9 @@ std::unique_ptr<UdpSocket> UdpSocket::open_spare() const {
     spare->set(SOL_SOCKET, SO_SNDBUF, kLinuxBufferBytes);
     spare->set(SOL_SOCKET, SO_RCVBUF, 0);
     spare->set(SOL_SOCKET, SO_REUSEADDR, 1);  // coexists with all routers' spares
-    // A socket on the wildcard address must briefly allow the spare to bind. SO_REUSEPORT does so
-    // without admitting other users.
+    // Set SO_REUSEPORT on this socket during the bind: if this socket is on the wildcard address,
+    // the spare's bind would otherwise conflict with it. The option does not admit the sockets of
+    // other users.
     set(SOL_SOCKET, SO_REUSEPORT, 1);
     const bool is_bound = ::bind(fd, reinterpret_cast<const sockaddr*>(&name), name.size()) == 0;
     set(SOL_SOCKET, SO_REUSEPORT, is_shared_ ? 1 : 0);
@@ -153,7 +155,7 @@ bool UdpSocket::set(int level, int option, int value) const noexcept {
     return setsockopt(fd_, level, option, &value, sizeof value) == 0;
 }
 
-// Errors are ignored: the port works without each option, as it must in sandboxes that lack some.
+// Errors are ignored: some sandboxes lack some of these options, and the port works without them.
 void UdpSocket::set_options(bool is_shared) noexcept {
     is_shared_ = is_shared;
     set(SOL_SOCKET, SO_RCVBUF, wanted_buffer_bytes());
@@ -167,7 +169,7 @@ void UdpSocket::set_options(bool is_shared) noexcept {
         set(SOL_IP, IP_RECVTTL, 1);
         set(SOL_IP, IP_RECVTOS, 1);
         set(SOL_IP, IP_PKTINFO, wants_destination);
-        set(SOL_IP, IP_MTU_DISCOVER, IP_PMTUDISC_DO);  // routers refuse IP fragments
+        set(SOL_IP, IP_MTU_DISCOVER, IP_PMTUDISC_DO);  // Posthaste routers refuse IP fragments
     } else {
         set(SOL_IPV6, IPV6_V6ONLY, 1);
         set(SOL_IPV6, IPV6_RECVERR, 1);
@@ -183,7 +185,9 @@ bool UdpSocket::note_batch(std::span<const mmsghdr> batch, bool is_empty) noexce
         read_since_empty_ = 0;
         return false;
     }
-    constexpr unsigned kOverheadMin = 512;  // the kernel also charges sk_buff and skb_shared_info
+    // Besides the payload, a datagram takes at least this many bytes of the receive buffer, for its
+    // sk_buff and skb_shared_info.
+    constexpr unsigned kOverheadMin = 512;
     for (const mmsghdr& datagram : batch) {
         read_since_empty_ += datagram.msg_len + kOverheadMin;
     }

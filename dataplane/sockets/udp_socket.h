@@ -58,8 +58,9 @@ class UdpSocket {
     // Whether the kernel supports UDP_SEGMENT. Without it, a GSO batch would leave as one datagram.
     [[nodiscard]] bool has_gso() const noexcept { return has_gso_; }
 
-    // Call after each read; `is_empty`: the read emptied the socket. Returns whether the receive
-    // buffer stays half full, which indicates overload.
+    // Call after each recvmmsg(); `is_empty`: that call emptied the socket. Returns true on
+    // overload: the receive buffer is over half full, although half a buffer has been read since it
+    // was last empty.
     [[nodiscard]] bool note_batch(std::span<const mmsghdr> batch, bool is_empty) noexcept;
 
     [[nodiscard]] std::uint32_t unsent_bytes() const noexcept;  // in the send buffer
@@ -68,9 +69,9 @@ class UdpSocket {
     // once.
     [[nodiscard]] std::uint32_t dropped() const noexcept;
 
-    // The peer's MAC address (low 48 bits) and UDP port for the last datagram that was too long for
-    // its route. Writers store them for the reader, since the kernel's own error lacks the UDP port
-    // (ip_local_error()).
+    // The destination of the last datagram that was too long for its route: the peer's synthetic
+    // MAC address (low 48 bits) and UDP port (high 16 bits). SocketWriter stores it for
+    // SocketReader, since the kernel's error report lacks the UDP port (ip_local_error()).
     std::atomic<std::uint64_t> last_refused{0};
 
   private:
@@ -84,7 +85,7 @@ class UdpSocket {
     routing::IpAddress address_;
     std::uint16_t port_;
     bool has_gso_ = false;
-    std::uint64_t read_since_empty_ = 0;  // receive buffer bytes read since it was empty
+    std::uint64_t read_since_empty_ = 0;  // bytes read, with kernel overhead, since last empty
     bool is_shared_ = false;
 };
 

@@ -12,7 +12,8 @@ namespace posthaste::dataplane {
 
 namespace {
 
-// Returns the VLAN id; 0 if untagged. A runt frame may yield any id, and `parse` then drops it.
+// Returns the VLAN id; 0 if untagged. A frame too short for a tag may yield any id, which is
+// harmless: the `parse` stage drops such a frame later.
 unsigned vlan_of(const rte_mbuf& frame) noexcept {
     namespace outer = routing::outer;
     const std::uint32_t tag = __builtin_bswap32(outer::load<std::uint32_t>(

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// VlanSorter: sorts the frames of one receive queue by the ports that share its device.
+// VlanSorter: when several ports use one device, each on its own VLAN, this sorts the frames of one
+// receive queue by VLAN tag into a batch for each port.
 //
 // One lcore owns it. Memory is allocated in the constructor only. It holds frames only within one
 // iteration of the worker's loop.
@@ -31,12 +32,12 @@ class alignas(64) VlanSorter {
     // `port` owns the device, and gets all frames that are not for one of `others`.
     VlanSorter(std::uint16_t port, std::span<const VlanPort> others);
 
-    // Takes at most kBurstMax frames. Before calling add() again, call take() until each port has
-    // fewer than kBurstMax frames waiting.
+    // `frames` may hold at most kBurstMax frames. Before calling add() again, call take() until
+    // each port has fewer than kBurstMax frames waiting.
     void add(std::span<rte_mbuf* const> frames) noexcept;
 
-    // Removes up to `most` of the oldest frames of a port that has at least `least`. Empty: no port
-    // has that many. The span is valid until the next call.
+    // Finds a port with at least `least` frames waiting, and removes and returns its oldest frames,
+    // up to `most`. The batch is empty if no port has that many. It is valid until the next call.
     [[nodiscard]] Batch take(unsigned least, unsigned most) noexcept;
 
   private:
