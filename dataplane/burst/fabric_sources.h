@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// FabricSources: the source IP addresses from which fabric ports accept frames. Lock-free, for any
-// thread.
+// FabricSources: the source IP addresses from which fabric ports (those that face other routers)
+// accept frames. Lock-free, for any thread.
 //
-// A worker adds an address when it verifies a path proof from it, so a router can send as soon as
-// its path test is answered. The control thread adds addresses that need no proof, and expires all
-// entries.
+// A path test is a probe between two routers. A worker adds an address when a test or reply from
+// that address proves that its sender belongs to the cluster. A router can therefore send messages
+// as soon as its test is answered. The control thread adds the addresses that need no proof, and
+// expires all entries.
 #pragma once
 
 #include <atomic>
@@ -49,7 +50,8 @@ class FabricSources {
 
     [[nodiscard]] bool has(Key key) const noexcept { return find(key) != kNowhere; }
 
-    // Adds the address, or resets its age. Does nothing if its probe window has no free slot.
+    // Adds the address, or resets its age. Does nothing if all kWindow hash table slots that may
+    // hold the address are taken by other addresses.
     void add(Key key) noexcept {
         std::size_t place = find(key);
         for (std::size_t at = home_of(key); place == kNowhere && at < home_of(key) + kWindow;
@@ -76,7 +78,8 @@ class FabricSources {
     }
 
   private:
-    static constexpr std::size_t kWindow = 32;  // slots probed for a key, starting at home_of()
+    // Number of consecutive hash table slots that are searched for a key, starting at home_of().
+    static constexpr std::size_t kWindow = 32;
     static constexpr std::size_t kNowhere = ~std::size_t{0};
 
     [[nodiscard]] std::size_t home_of(Key key) const noexcept {

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// PathReplies: the latest reply to the path tests of each path, written by workers.
+// PathReplies: for each path to another router, the latest reply to a path test (a liveness probe).
+// Written by workers.
 //
-// Replies reach the control thread through a punt ring, where they can be delayed or lost. So the
-// control thread checks this table before it considers a path silent.
+// Workers also pass the replies to the control thread through a punt ring, where they can be
+// delayed or lost. The control thread therefore checks this table before it considers a test
+// unanswered.
 #pragma once
 
 #include <array>
@@ -14,9 +16,9 @@ namespace posthaste::dataplane {
 
 class PathReplies {
   public:
-    // A path test's message number has the path's adjacency in the upper bits and a counter in the
-    // lower bits. If a bit between the two fields is set, the number does not belong to a path
-    // test.
+    // The message number of a path test (a liveness probe) has the path's adjacency index in its
+    // upper 16 bits and a counter in its lower 46 bits. If a bit between the two fields is set, the
+    // number does not belong to a path test.
     static constexpr unsigned kAdjacencyShift = 48;
     static constexpr unsigned kCountBits = 46;
 
@@ -27,7 +29,9 @@ class PathReplies {
 
     explicit PathReplies(std::uint64_t session) : session_(session) {}
 
-    // Records a reply, unless it is for another session or kind of frame. Any worker.
+    // Records the reply to a path test. Ignores it if `session` differs from the constructor's, as
+    // in a reply to an earlier process, or if its number is not a path test's. Any worker may call
+    // this.
     void note(std::uint64_t session, const Reply& reply) noexcept {
         const std::uint64_t count = reply.number & ((std::uint64_t{1} << kAdjacencyShift) - 1);
         if (session == session_ && count >> kCountBits == 0) {
@@ -47,7 +51,8 @@ class PathReplies {
 
   private:
     std::uint64_t session_;
-    // Indexed by adjacency: the test's counter << 1 | knows_detours. 0: no reply.
+    // The latest reply on each path, indexed by adjacency. 0: no reply. Otherwise bit 0 is
+    // Reply::knows_detours, and the higher bits are the counter from the message number.
     std::array<std::atomic<std::uint64_t>, std::size_t{1} << (64 - kAdjacencyShift)> last_{};
 };
 

@@ -13,7 +13,8 @@ std::uint16_t PathGenerations::choose(std::span<const SpreadPath> paths,
                                       std::uint64_t hash) noexcept {
     const std::uint16_t wanted = best_path(paths, hash);
     const auto allowed_in = [paths, hash](std::uint32_t bucket) {
-        // The oldest paths are always allowed: they may be the only ones.
+        // Exclude the paths whose generation is later than the bucket's. The paths of the oldest
+        // generation are never excluded, since no path might remain otherwise.
         std::size_t count = paths.size();
         while (paths[count - 1].generation > bucket >> 1 &&
                paths[count - 1].generation > paths.front().generation) {

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Spreads conversations over the paths to another router, and keeps each one in order.
+// Spreads conversations over the paths to another router, and keeps the frames of each in order.
 //
 // A conversation takes the path with the highest score for its hash (rendezvous hashing, RFC 2992,
-// "highest random weight"). So a path that fails moves only its own conversations.
+// "highest random weight"). A path that fails therefore moves only its own conversations.
 //
 // A path that comes into use must not take a conversation in mid-flow, since later frames could
-// overtake earlier ones. So each path has a generation, and so has each of kBuckets buckets of
-// conversations. A bucket uses no path of a later generation than its own. The control thread
-// raises a bucket's generation once none of its conversations that would move has sent for a while.
+// overtake earlier ones. Each path therefore has a generation number, which is higher for newer
+// paths. Conversations are hashed into kBuckets buckets, each with a generation number too, and use
+// no path of a later generation than their bucket's. The control thread raises a bucket's
+// generation once all of its conversations that would change paths have been idle for a while.
 #pragma once
 
 #include <array>
@@ -22,15 +23,16 @@
 
 namespace posthaste::dataplane {
 
-// A path that carries messages.
+// One of the paths to another router over which conversations are spread.
 struct SpreadPath {
     SpreadPath(std::uint16_t to, std::uint32_t since) noexcept
         : weight(routing::mix(routing::kMixStep * (to + 1U)) | 1),
           generation(since),
           adjacency(to) {}
 
-    std::uint64_t weight;      // a conversation's score is its hash times this weight
-    std::uint32_t generation;  // the generation in which the path came into use
+    std::uint64_t weight;  // a conversation's score is its hash times this weight
+    // The value of the generation counter when the path came into use; higher for newer paths.
+    std::uint32_t generation;
     std::uint16_t adjacency;
 };
 
@@ -44,7 +46,8 @@ struct SpreadPath {
     return routing::mix(conversation + (source[0] ^ source[1]) * routing::kMixStep);
 }
 
-// The adjacency of the path with the highest score. `paths` must not be empty.
+// Returns the adjacency index of the path that has the highest rendezvous hashing score for a
+// conversation's `hash`. `paths` must not be empty.
 [[nodiscard]] inline std::uint16_t best_path(std::span<const SpreadPath> paths,
                                              std::uint64_t hash) noexcept {
     // The low 16 bits of the score carry the adjacency, so that no branch depends on the hash.
@@ -56,21 +59,23 @@ struct SpreadPath {
     return static_cast<std::uint16_t>(best);
 }
 
-// The generation of each bucket. All workers and the control thread share it.
+// Keeps active conversations off new paths. Conversations are hashed into buckets, and this class
+// holds the latest SpreadPath::generation that each bucket may use. All workers and the control
+// thread share one object.
 class PathGenerations {
   public:
     static constexpr std::size_t kBuckets = 65'536;
 
     explicit PathGenerations(std::uint32_t generation);
 
-    // For workers: best_path() among the paths that the conversation's bucket may use. `paths` are
-    // sorted by generation.
+    // For workers: returns best_path() among the paths whose generation is permitted for the
+    // conversation with this `hash`. `paths` must be sorted by generation, oldest first.
     [[nodiscard]] std::uint16_t choose(std::span<const SpreadPath> paths,
                                        std::uint64_t hash) noexcept;
 
-    // Control thread: raises each bucket to `generation`, unless that bucket has kept a
-    // conversation off a new path since the last call. Returns the number of buckets that are still
-    // behind.
+    // For the control thread: lets every bucket of conversations use the paths up to `generation`.
+    // Skips a bucket if choose() has kept one of its conversations off a new path since the last
+    // call, because that conversation is still active. Returns the number of skipped buckets.
     std::size_t advance(std::uint32_t generation) noexcept;
 
   private:

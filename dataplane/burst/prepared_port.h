@@ -23,7 +23,8 @@ struct PreparedPort {
         return routing::outer::kEthernetBytes + (vlan_tag != 0 ? routing::outer::kTagBytes : 0);
     }
 
-    // The port's MAC address, then those of its IPv4 and IPv6 virtual IPs, in memory order.
+    // The destination MAC addresses that the port accepts: its own, then those of its IPv4 and IPv6
+    // virtual IPs (VRRP). Each occupies the first six bytes of its word.
     std::array<std::uint64_t, 3> accepted_macs;
     std::uint32_t vlan_tag;  // in network byte order; 0: untagged
     bool has_ingress_policy = false;
@@ -31,16 +32,18 @@ struct PreparedPort {
 
 // The fast path's copy of the Adjacency of another router.
 struct PreparedPath {
-    routing::Endpoint endpoint;  // its `source` is a result of source_for()
-    // Message size limit. 0: the fast path does not use this path; only the pipeline stages do.
+    routing::Endpoint endpoint;  // `endpoint.source` selects the header template; see source_for()
+    // Maximum message length on this path, in bytes. 0: the fast path does not use this path; only
+    // the pipeline stages (the slow path) do.
     std::uint16_t bytes_max = 0;
     std::uint16_t detour = routing::kNoDetour;
     bool is_resolved = false;
     bool is_spread = false;  // ForwardingState::path_for() chooses among several paths
 };
 
-// A port has header templates for IPv4, followed by those for IPv6. Each family has one template
-// per value of Endpoint::source, followed by one per address in PortRules::own_addresses().
+// A port has one precomputed header template per source IP address: first for IPv4, then for IPv6.
+// Each family has one template per value of Endpoint::source. From index kFirstOwnSource on, it has
+// one more per address in PortRules::own_addresses().
 inline constexpr std::uint32_t kFirstOwnSource = routing::kAnySource + 1;
 inline constexpr std::uint32_t kTemplatesOfFamily = kFirstOwnSource + routing::kPortAddressesMax;
 inline constexpr std::uint32_t kTemplatesOfPort = 2 * kTemplatesOfFamily;
@@ -52,13 +55,15 @@ inline constexpr std::uint32_t kTemplatesOfPort = 2 * kTemplatesOfFamily;
            source;
 }
 
-// Returns the source IP address of the template numbered `source`; null if it has none.
+// Returns the source IP address in the port's header template number `source` for this family; null
+// if that template has no address.
 [[nodiscard]] const routing::IpAddress* address_of_source(const routing::PortRules& rules,
                                                           routing::Family family,
                                                           std::uint8_t source) noexcept;
 
-// Returns the number of the header template for frames to `to`: `source` if that template has a
-// source address, or else the template of the port's own address that is nearest to `to`.
+// Returns the number of the header template for frames to `to`. That is `source` if template
+// `source` has a source IP address. Otherwise it is the template of the port's own address that
+// shares the longest prefix with `to`.
 [[nodiscard]] std::uint8_t source_for(const routing::PortRules& rules,
                                       const routing::IpAddress& to,
                                       std::uint8_t source) noexcept;

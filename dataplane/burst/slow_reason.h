@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// SlowReason: why the fast path left a received frame to the stages.
+// SlowReason: why the fast path left a received frame to the pipeline stages (the slow path).
 #pragma once
 
 #include <array>

@@ -7,7 +7,8 @@
 namespace posthaste::dataplane {
 
 [[gnu::weak]] std::uint64_t read_tsc() noexcept {
-    constexpr std::uint64_t kSkewMax = 1 << 21;  // cycles of skew between CPUs: about 1 ms
+    // A backward step of up to this many cycles (about 1 ms) is skew between CPUs, not a reset.
+    constexpr std::uint64_t kSkewMax = 1 << 21;
     // Cycles lost to counter resets. The first thread to see a reset adds them for all threads.
     static std::atomic<std::uint64_t> lost{0};
     thread_local std::uint64_t last = 0;

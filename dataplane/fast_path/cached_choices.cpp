@@ -88,8 +88,9 @@ POSTHASTE_AVX2_AES void CachedChoices::choose() noexcept {
     }
 }
 
-// A provider whose id has the same 32-bit fingerprint as the sender's id may be the sender itself.
-// That provider counts as unavailable, so that the `capability` stage makes the selection.
+// Whether the fast path may send `message` to this provider. A provider whose id has the same
+// 32-bit fingerprint as the sender's id may be the sender itself. It counts as unavailable, so that
+// the slower `capability` stage makes the selection.
 bool CachedChoices::is_available(const ProviderRoute& route,
                                  const std::uint8_t* message) const noexcept {
     const auto& header = *reinterpret_cast<const routing::WireHeader*>(message);
@@ -120,9 +121,9 @@ POSTHASTE_AVX2_AES void CachedChoices::compare_loads() noexcept {
     }
 }
 
-// Returns the lanes whose conversation may already have a provider, in the flow cache or from an
-// earlier lane of this burst. Sticky lanes are excluded: their selection does not depend on earlier
-// selections.
+// Returns the messages whose conversation may already have a provider, in the flow cache or from an
+// earlier message of this burst. Messages with the sticky strategy are never returned, since that
+// strategy's result does not depend on earlier selections.
 POSTHASTE_AVX2_AES LaneMask CachedChoices::continuing(LaneMask choosing) const noexcept {
     const routing::FlowCache& conversations = fast_.tables.conversations;
     LaneMask found;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// CachedChoices: selects providers from the selection cache, for those lanes of a burst whose
-// provider set has a SelectionTable. A lane gets its strategy's first choice, or no provider.
+// CachedChoices: selects providers for those messages of a burst whose provider set has a
+// SelectionTable in the selection cache. A message gets the provider that its load balancing
+// strategy tries first. If that provider is unusable, this class selects none.
 #pragma once
 
 #include <array>
@@ -20,13 +21,14 @@ class CachedChoices {
     }
 
     // Call begin(), choose() and take_routes() in this order; each prefetches what the next reads.
-    // begin() returns the lanes whose provider set has a table.
+    // `sets` holds each message's provider set number. begin() returns the messages whose provider
+    // set has a SelectionTable in `tables`.
     [[nodiscard]] POSTHASTE_AVX2_AES LaneMask begin(LaneMask lanes,
                                                     const Column& sets,
                                                     routing::SelectionCache::View tables) noexcept;
     POSTHASTE_AVX2_AES void choose() noexcept;
-    // Sets each lane's destination to its provider, and returns the lanes that got one. `choosing`:
-    // all lanes that get a provider in this burst, by any means.
+    // Sets each message's destination to its selected provider, and returns the messages that got
+    // one. `choosing`: all messages of the burst that need a selection, from this class or not.
     [[nodiscard]] POSTHASTE_AVX2_AES LaneMask take_routes(LaneMask choosing) noexcept;
 
     // The selected provider's route. Valid only for lanes that take_routes() returned.
@@ -46,15 +48,16 @@ class CachedChoices {
     FastBurst& fast_;
     const BurstFlows& flows_;
     LaneMask lanes_;
-    LaneMask sole_;    // sticky lanes whose set has one provider
-    LaneMask unsure_;  // sticky lanes whose search must go beyond the first RingCell
+    LaneMask sole_;  // messages with the sticky strategy whose capability has one provider
+    // Messages with the sticky strategy whose hash ring search must go beyond the first RingCell.
+    LaneMask unsure_;
     LaneMask by_load_;
 
-    // Indexed by lane.
+    // Indexed by lane (the frame's position in the burst).
     std::array<routing::SelectionTable, kBurstMax> table_;
     std::array<const routing::RingCell*, kBurstMax> cell_;
     std::array<const routing::ProviderRoute*, kBurstMax> route_;
-    // The other candidate of each lane in by_load_, which uses the least_loaded strategy.
+    // The least_loaded strategy compares two providers: route_ and second_. Set for by_load_ only.
     std::array<const routing::ProviderRoute*, kBurstMax> second_;
 };
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// CapabilityDirectory: a worker's compact cache from capability id to provider set number. In the
-// route table, capabilities are scattered among the agents, each on a different memory page.
+// CapabilityDirectory: a worker's compact cache from capability id to provider set number. It saves
+// the TLB miss of a lookup in the route table, where capabilities are scattered among the agents.
 //
 // The cache is indexed by the keyed hash of the id. An entry is valid while
 // Fib::version_of_capability() is unchanged.
@@ -28,8 +28,9 @@ class CapabilityDirectory {
             _mm256_movemask_pd(__m256d(_mm256_cmpeq_epi64(routing::load_256(&line.id), wanted))));
         const std::size_t slot = halves >> 3;
         set = line.set[slot];
-        // `halves` is 3 or 12 if both halves of one slot's id match. An empty slot (set 0) matches
-        // the nil id.
+        // `halves` has one bit per matching 64-bit half of the two cached ids. The shift tests for
+        // 3 or 12: a full match of one id. An empty slot would match the nil id, but its `set` is
+        // 0.
         return (0x1008U >> halves & 1) != 0 && line.version[slot] == version && set != 0;
     }
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// FastPath: forwards the messages and answers the heartbeats of a burst, before the stages see it.
-// The stages handle all other frames, and all that fail a check.
+// FastPath: forwards the messages and answers the heartbeats of a burst, before the pipeline stages
+// (the slow path) see it. The stages handle all other frames, and all that fail a check.
 //
-// The stages are the reference: they would do the same with every frame that the fast path takes.
-// Owned by one lcore.
+// The stages define the correct behaviour: the fast path must treat each frame as they would. Owned
+// by one lcore.
 #pragma once
 
 #include <memory>
@@ -35,9 +35,9 @@ struct FastBurst;
 
 class FastPath {
   public:
-    // `lanes`: the vector width, 8 or 16, which the CPU must support; 0 leaves all frames to the
-    // stages. `only_avx2`: as in WorkerOptions. `tx` is indexed by port. `selections` may be null.
-    // All arguments must outlive this object.
+    // `lanes`: frames per SIMD vector, 8 or 16, which the CPU must support; 0 disables the fast
+    // path. `only_avx2`: with 8 lanes, use the same instructions on every CPU (for tests). `tx` is
+    // indexed by port. `selections` may be null. All arguments must outlive this object.
     FastPath(unsigned lanes,
              bool only_avx2,
              routing::Fib& fib,
@@ -47,9 +47,9 @@ class FastPath {
              std::span<TxBacklog> tx);
     ~FastPath();
 
-    // Processes a newly received burst. Handled lanes are marked `fast` and `finished`; the others
-    // get a slow_reason. If any lane is left to the stages, run() reserves room in the `tx`
-    // backlogs for the handled frames.
+    // Processes a newly received burst. Handled frames are added to `burst.fast` and
+    // `burst.finished`; the others get a slow_reason and go to the slow path. If there are such
+    // others, run() reserves room in the `tx` backlogs for the handled frames.
     void run(Burst& burst, const CapabilityTables& tables) noexcept;
 
   private:

@@ -33,8 +33,8 @@ std::uint64_t add_headers(const std::uint8_t* message, std::uint64_t sum) noexce
     return sum;
 }
 
-// Swaps the IP addresses. Returns their ones' complement sum without the last eight bytes, which
-// add_headers() covers.
+// Rewrites the IP header for a reply, swapping the addresses. Returns the ones' complement sum of
+// both addresses except for their last eight bytes, which add_headers() covers.
 std::uint64_t turn_ip_header(std::uint8_t* message, bool ipv6, std::uint16_t udp_bytes) noexcept {
     namespace outer = routing::outer;
     std::uint8_t* const udp = message - outer::kUdpBytes;
@@ -54,8 +54,8 @@ std::uint64_t turn_ip_header(std::uint8_t* message, bool ipv6, std::uint16_t udp
     return outer::halves(outer::add_words(outer::add_words(words[0], words[1]), words[2]));
 }
 
-// Writes the same bytes as answer_in_place(). `told`: the heartbeat interval TLV to append, or
-// null. Returns the length of the message.
+// Turns a heartbeat into its ack, with the same bytes as the slow path's answer_in_place(). `told`:
+// the heartbeat interval TLV to append, or null. Returns the ack's length from `message` on.
 std::uint32_t write_ack(std::uint8_t* frame,
                         std::uint8_t* message,
                         bool ipv6,
@@ -99,7 +99,8 @@ std::uint32_t write_ack(std::uint8_t* frame,
     return routing::kHeaderBytesMin + payload;
 }
 
-// Returns the heartbeats of draining agents, whose acks need Tlv::drained.
+// Returns the heartbeats of draining agents. Their acks need Tlv::drained, which confirms that load
+// balancing no longer selects the agent.
 LaneMask from_draining_agents(const FastBurst& fast, LaneMask lanes) noexcept {
     LaneMask draining;
     for (const unsigned lane : lanes) {
@@ -125,8 +126,8 @@ LaneMask answer_heartbeats(FastBurst& fast, LaneMask lanes, routing::Fib& fib) n
         lanes = lanes & fast.open;
     }
     Burst& burst = fast.burst;
-    // Leases are renewed in a separate loop: the locked instruction would otherwise wait for the
-    // stores of each ack.
+    // Renew all leases before writing any ack. A renewal uses a locked (atomic) instruction, which
+    // in a combined loop would wait for the stores of the previous ack.
     for (const unsigned lane : lanes) {
         const routing::WireHeader& header = fast.header(lane);
         const std::span payload(burst.message[lane] + header.header_bytes(),

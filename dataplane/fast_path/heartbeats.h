@@ -6,8 +6,8 @@
 
 namespace posthaste::dataplane {
 
-// Renews the leases of heartbeats that passed verify_tags(), and turns them into acks in place.
-// Returns the answered lanes, and leaves the others to the stages.
+// Renews the senders' leases, and turns the heartbeats into acks in place. `lanes` must have passed
+// verify_tags(). Returns the answered heartbeats, and leaves the others to the slow path.
 [[nodiscard]] LaneMask answer_heartbeats(FastBurst& fast,
                                          LaneMask lanes,
                                          routing::Fib& fib) noexcept;

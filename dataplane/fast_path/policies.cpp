@@ -9,8 +9,8 @@ namespace {
 
 using routing::PolicyDirection;
 
-// Scans the lanes, and leaves to the stages those that a policy must act on. Returns the lanes
-// whose matches remain to be counted.
+// Scans the messages for content policy matches. A message that a policy must act on is left to the
+// slow path. Returns the messages whose matches only need to be counted.
 template <typename PortOf>
 LaneMask scan_lanes(FastBurst& fast,
                     LaneMask lanes,
@@ -51,8 +51,8 @@ void scan_egress(FastBurst& fast, LaneMask lanes, const Column& ports) noexcept 
     });
 }
 
-// Ingress matches count for every lane that is no longer live, even a dropped one, since it will
-// not reach policy_in().
+// Counts ingress matches for every frame that is no longer in `burst.live`, even a dropped one,
+// since those frames will not reach the policy_in() stage that otherwise counts them.
 void count_policy_matches(FastBurst& fast) noexcept {
     Burst& burst = fast.burst;
     BurstScans ingress(burst, *fast.forwarding.policies, PolicyDirection::in);

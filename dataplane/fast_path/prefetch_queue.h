@@ -23,7 +23,8 @@ class PrefetchQueue {
     PrefetchQueue(const PrefetchQueue&) = delete;
     PrefetchQueue& operator=(const PrefetchQueue&) = delete;
 
-    // Queues `count` lines. The queue holds the senders and destinations of one burst.
+    // Queues `count` route cache buckets for prefetching. The capacity is one bucket for the sender
+    // and one for the destination of each frame in a burst.
     [[gnu::always_inline]] void push(const routing::RouteLine* const* lines,
                                      unsigned count) noexcept {
         DCHECK(count % kLinesPerStep == 0 && count <= lines_.end() - end_);

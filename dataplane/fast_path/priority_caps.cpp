@@ -7,7 +7,9 @@ namespace posthaste::dataplane {
 
 void cap_sender_priorities(const FastBurst& fast, LaneMask lanes) noexcept {
     const routing::PriorityCaps& caps = fast.forwarding.priority_caps;
-    if (!fast.checks_sources()) {  // the senders may be unknown, or agents of another router
+    // Without source checks, senders may be unknown or attached to another router, so the tenants
+    // cannot be taken from `fast.senders`.
+    if (!fast.checks_sources()) {
         return lower_priorities(lanes, fast.burst.message, {caps, fast.tables.fib});
     }
     const std::uint16_t* const tenants = fast.tables.fib.tenants();

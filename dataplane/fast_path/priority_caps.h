@@ -6,7 +6,8 @@
 
 namespace posthaste::dataplane {
 
-// Lowers each message's priority to its tenant's cap. For lanes that the stage will not see.
+// Lowers each message's priority to the cap of its sender's tenant. Only for messages that will not
+// reach the slow path, which applies the caps itself.
 void cap_sender_priorities(const FastBurst& fast, LaneMask lanes) noexcept;
 
 }  // namespace posthaste::dataplane

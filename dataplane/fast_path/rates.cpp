@@ -7,8 +7,9 @@ namespace posthaste::dataplane {
 
 namespace {
 
-// Prefetches the rate meters of the given lanes, each a few loop iterations before its use. A long
-// run of prefetches would stall the core, and a locked instruction waits for all earlier loads.
+// Prefetches the senders' or receivers' rate meters, each kDistance frames before its use.
+// Prefetching all at once would stall the core, and the locked (atomic) instruction that updates a
+// meter waits for all earlier loads.
 class MeterPrefetcher {
   public:
     MeterPrefetcher(const routing::RateLimits& limits, LaneMask lanes, const Column& slots) noexcept
@@ -97,8 +98,8 @@ POSTHASTE_AVX2_AES void credit_receivers(FastBurst& fast,
     MeterPrefetcher meters(limits, undeferred, slots);
     for (const unsigned lane : undeferred) {
         meters.advance();
-        // Try again: add() for an earlier frame of this burst may have found that this receiver has
-        // enough ACK credit to defer further additions.
+        // Try defer() again. If add() for an earlier frame found that this receiver already has
+        // ample credit for sending ACKs, further credit need not be added at once.
         if (!deferred.defer(slots[lane], earned[lane], burst.now_ms)) {
             deferred.add(limits, slots[lane], earned[lane], burst.now_ms);
         }

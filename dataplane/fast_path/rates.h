@@ -8,11 +8,13 @@
 
 namespace posthaste::dataplane {
 
-// Charges the messages in `fast.open` to their senders' rate limits. Call after check_senders(). A
-// message over a limit is dropped, or left to the stages if its sender must get an error.
+// Charges the messages that are still on the fast path to their senders' rate limits. Call after
+// check_senders(). A message over a limit is dropped, or left to the slow path if its sender must
+// get an error.
 POSTHASTE_AVX2_AES void charge_senders(FastBurst& fast, const routing::RateLimits& limits) noexcept;
 
-// Gives the receivers of these forwarded messages credit to send ACKs.
+// Gives the receivers of these forwarded messages credit, with which their ACKs are exempt from
+// rate limits.
 POSTHASTE_AVX2_AES void credit_receivers(FastBurst& fast,
                                          LaneMask messages,
                                          const routing::RateLimits& limits,

@@ -13,7 +13,8 @@ namespace {
 using routing::AccessTable;
 using routing::WaysBack;
 
-// Checks reply permissions. Returns the lanes that have none.
+// For messages that the access rules deny, checks whether a reply permission (way back) allows
+// them. Returns the messages that have no such permission.
 POSTHASTE_IN_LOOP LaneMask take_ways_back(const FastBurst& fast, LaneMask lanes) noexcept {
     const WaysBack& ways = fast.forwarding.access->ways();
     const WaysBack::Namer namer = ways.namer();
@@ -43,7 +44,8 @@ POSTHASTE_IN_LOOP LaneMask take_ways_back(const FastBurst& fast, LaneMask lanes)
     return closed;
 }
 
-// Grants reply permissions, as open_way_back() does. Every lane in `lanes` must need one.
+// Grants each message's receiver permission to reply, as the slow path's open_way_back() does. Pass
+// only messages whose replies the access rules may deny.
 POSTHASTE_IN_LOOP void open_ways_back(const FastBurst& fast, LaneMask lanes) noexcept {
     const AccessTable& access = *fast.forwarding.access;
     WaysBack& ways = access.ways();
@@ -89,9 +91,9 @@ POSTHASTE_IN_LOOP void open_ways_back(const FastBurst& fast, LaneMask lanes) noe
     }
 }
 
-// Returns the lanes whose frame goes to another router and comes from a tenant with `accept_from`.
-// Such a frame always grants a reply permission, since that router may select a provider of any
-// tenant.
+// Returns the messages that go to another router and whose sender's tenant has an `accept_from`
+// rule. They must grant a reply permission, since the other router may select a provider of any
+// tenant, including one that the rule denies.
 POSTHASTE_IN_LOOP LaneMask guarded_for_far_providers(const FastBurst& fast,
                                                      LaneMask lanes) noexcept {
     const AccessTable& access = *fast.forwarding.access;
@@ -180,7 +182,7 @@ POSTHASTE_AVX2_AES LaneMask check_rights(FastBurst& fast, LaneMask lanes) noexce
     LaneMask one_way = allowed - LaneMask(may_answer);
     for (const unsigned lane : (one_way & fast.to_agents)) {
         if (routing::way_back::serves_request(fast.header(lane))) [[unlikely]] {
-            left.set(lane);  // a reply to a caller that is no longer authorized
+            left.set(lane);  // a reply to a caller whom the access rules no longer allow to call
         }
     }
     one_way = one_way - left;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// RingSearches: the inputs and results of vectorized hash ring searches, one per sticky selection.
-// Only for provider sets without a layer of later changes (see ProviderSet::differs_from_base()).
+// RingSearches: the inputs and results of vectorized hash ring searches, one per message with the
+// sticky strategy. Not for a provider set that has had providers added or removed since its ring
+// was built (see ProviderSet::differs_from_base()).
 #pragma once
 
 #include <array>
@@ -11,15 +12,17 @@
 namespace posthaste::dataplane {
 
 struct RingSearches {
-    // The RingKey's position and salt, and ProviderRing::bits().
+    // For each search: the position and salt of its RingKey, and log2 of its ring's bucket count.
     Column position;
     Column salt;
     Column bits;
-    std::array<const std::uint32_t*, kBurstMax> starts;  // bucket starts, from the key's bucket on
-    std::array<const std::uint32_t*, kBurstMax> points;  // ring points, from that bucket on
+    // Points into the ring's table of bucket start indexes, at the bucket that contains the key.
+    std::array<const std::uint32_t*, kBurstMax> starts;
+    // Points into the ring's array of points, at the first point of the key's bucket.
+    std::array<const std::uint32_t*, kBurstMax> points;
 
-    // Result: the provider's row in its ProviderRun. RingPoint::kEnd: the ProviderRing::kWindow
-    // points that were compared do not decide the search.
+    // Result: the index of the selected provider in its set. RingPoint::kEnd: comparing
+    // ProviderRing::kWindow ring points was not enough, so the caller must do a full search.
     Column row;
     unsigned count = 0;
 };

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Routes: the lookup of one id for each lane, in the route cache and then in rte_hash.
+// Routes: the route lookup of one agent id per frame of a burst, first in the route cache and then
+// in rte_hash.
 #pragma once
 
 #include <array>
@@ -11,23 +12,26 @@
 
 namespace posthaste::dataplane {
 
-// One 32-bit word per lane.
+// One 32-bit word for each frame of a burst, indexed by the frame's position (its lane).
 struct alignas(64) Column : std::array<std::uint32_t, kBurstMax> {};
 
 struct Routes {
-    // Inputs. A search reads whole SIMD vectors, so these must be set for a vector's unused lanes
-    // too.
+    // Inputs: each frame's id, its hash, and the route cache bucket for that hash. A search reads
+    // whole SIMD vectors, so these must be set for a vector's unused elements too.
     alignas(64) std::array<const routing::AgentId*, kBurstMax> id;
     std::array<std::uint64_t, kBurstMax> hash;
     std::array<const routing::RouteLine*, kBurstMax> line;
 
-    // Results, for the `found` lanes: the NextHop (`hop`, `where`) and the Fib entry number.
+    // Results, for the frames in `found`: the NextHop, split into its words (`hop`) and its port or
+    // kind (`where`), and the number of the Fib entry.
     std::array<Column, routing::NextHop::kWords> hop;
     Column where;
     Column entry;
 
     LaneMask found;
-    LaneMask away;    // ids that may have overflowed into nearby buckets, which are prefetched
+    // Ids that are not in their own route cache bucket, but may have overflowed into nearby ones.
+    // Those buckets have been prefetched.
+    LaneMask away;
     LaneMask unread;  // ids found in rte_hash; their Fib entry is prefetched but not yet read
 
     [[nodiscard]] routing::NextHop next_hop(std::size_t lane) const noexcept {

@@ -19,8 +19,8 @@ POSTHASTE_AVX2_AES void prefetch_keys(FastBurst& fast, LaneMask lanes) noexcept 
     for (const unsigned lane : lanes) {
         fib.session_keys().prefetch(fast.sender_slot[lane]);
     }
-    // In a small burst, prefetch the heartbeats' leases early, along with the keys. verify_tags()
-    // prefetches the leases for bursts of any size.
+    // For up to 8 frames, prefetch the leases of the heartbeats' senders early, along with the
+    // keys. Otherwise they are first prefetched in verify_tags().
     for (const unsigned lane : lanes.count() <= 8 ? lanes & fast.heartbeats : LaneMask()) {
         fib.prefetch_lease(fast.sender_slot[lane]);
     }
@@ -33,7 +33,7 @@ POSTHASTE_AVX2_AES void verify_tags(FastBurst& fast,
     const routing::Fib& fib = fast.tables.fib;
     LaneMask untagged;
     LaneMask tagged;
-    // Keys are prefetched again, 16 lanes ahead, since a CPU drops some prefetches.
+    // Keys are prefetched again, 16 frames ahead, since a CPU drops some prefetches.
     LaneMask ahead = lanes - LaneMask::first(16);
     for (const unsigned lane : lanes) {
         if (ahead.any()) {

@@ -9,7 +9,7 @@
 
 namespace posthaste::dataplane {
 
-// Call in this order, for lanes whose sender was found.
+// The steps of tag verification. Call them in this order, for frames whose sender has been found.
 POSTHASTE_AVX2_AES void prefetch_slots(const FastBurst& fast, LaneMask lanes) noexcept;
 POSTHASTE_AVX2_AES void prefetch_keys(FastBurst& fast, LaneMask lanes) noexcept;
 POSTHASTE_AVX2_AES void verify_tags(FastBurst& fast,

@@ -35,7 +35,7 @@ std::uint16_t PacketRing::receive(std::span<rte_mbuf*> frames) noexcept {
         frame->data_len = static_cast<std::uint16_t>(bytes);
         frame->port = options_.ethdev;
         frame->ol_flags |= flags_;
-        if (vlan_tag_) {  // the kernel has stripped the tag
+        if (vlan_tag_) {  // the kernel has stripped the VLAN tag; put it back
             frame->vlan_tci = *vlan_tag_;
             static_cast<void>(rte_vlan_insert(&frame));
         }
@@ -62,8 +62,8 @@ std::uint32_t PacketRing::take_slot(tpacket2_hdr& slot, std::span<std::uint8_t> 
                          slot.tp_snaplen);
     vlan_tag_ =
         (status & TP_STATUS_VLAN_VALID) != 0 ? std::optional(slot.tp_vlan_tci) : std::nullopt;
-    // Segments get new checksums. That hides no corruption, since the kernel has built the frame
-    // itself or has verified it.
+    // Splitting a GSO batch gives its segments new checksums, which could hide corruption. So split
+    // only a frame that the kernel has built itself or whose checksum it has verified.
     if ((status & (TP_STATUS_CSUMNOTREADY | TP_STATUS_CSUM_VALID)) != 0) {
         train_ = Train::of(head, slot.tp_len);
     }
@@ -76,7 +76,9 @@ std::uint32_t PacketRing::take_slot(tpacket2_hdr& slot, std::span<std::uint8_t> 
         bytes = static_cast<std::uint32_t>(std::min(head.size(), out.size()));
         std::memcpy(out.data(), head.data(), bytes);
         if ((status & TP_STATUS_COPY) != 0) [[unlikely]] {
-            take_copy({}, slot.tp_len);  // discards the copy; `parse` drops the truncated frame
+            // The frame was too long for its ring slot. Discard the full copy that is queued on the
+            // socket; the `parse` stage drops the truncated frame.
+            take_copy({}, slot.tp_len);
         }
     }
     read_ = filled_slot(1) == nullptr ? Read{} : Read{read_.slots + 1, read_.bytes + slot.tp_len};
@@ -109,7 +111,8 @@ bool PacketRing::take_copy(std::span<std::uint8_t> out, std::uint32_t frame_byte
     return bytes == static_cast<ssize_t>(frame_bytes);
 }
 
-// False if the ring or the socket's buffer stays half full.
+// False if the ring or the socket's buffer is overloaded: still over half full, although half of
+// its capacity has been read since the ring was last empty.
 bool PacketRing::has_room() const noexcept {
     if (filled_slot(1) == nullptr) {
         return true;

@@ -29,7 +29,7 @@ class alignas(64) PacketRing {
         int socket = -1;
         std::span<std::uint8_t> slots;
         std::uint32_t slot_bytes = 0;
-        rte_mempool* pool = nullptr;  // each mbuf must be able to hold a slot's frame
+        rte_mempool* pool = nullptr;  // each mbuf must hold the largest frame of a ring slot
         std::uint16_t ethdev = 0;
     };
 
@@ -54,26 +54,27 @@ class alignas(64) PacketRing {
         std::uint64_t bytes = 0;
     };
 
-    // Index of the slot that is `ahead` slots after the next one.
+    // Returns the index of the ring slot that is `ahead` slots after the next one to read.
     [[nodiscard]] std::size_t index_of(std::size_t ahead) const noexcept {
         return next_ + ahead - (next_ + ahead < count_ ? 0 : count_);
     }
 
     // Returns the slot at index_of(ahead); null if the kernel has not filled it.
     [[nodiscard]] tpacket2_hdr* filled_slot(std::size_t ahead) const noexcept;
-    // Both return the length of the frame in `out`; 0: none.
+    // take_slot() reads the frame in a ring slot, and take_segment() the next segment of the
+    // current GSO batch. Both write the frame to `out`, and return its length; 0: no frame.
     [[nodiscard]] std::uint32_t take_slot(tpacket2_hdr& slot, std::span<std::uint8_t> out) noexcept;
     [[nodiscard]] std::uint32_t take_segment(std::span<std::uint8_t> out) noexcept;
     void load_train(const tpacket2_hdr& slot, std::span<const std::uint8_t> head) noexcept;
-    // Reads the oldest untruncated frame from the socket. False: there was none, or its length is
-    // not `frame_bytes`.
+    // Reads the oldest full copy of a frame that was too long for its ring slot from the socket.
+    // False: there was none, or its length is not `frame_bytes`.
     bool take_copy(std::span<std::uint8_t> out, std::uint32_t frame_bytes) const noexcept;
     [[nodiscard]] bool has_room() const noexcept;
 
     Options options_;
     std::size_t count_;  // number of slots
     std::size_t next_ = 0;
-    Read read_;  // amount read since the ring was last empty
+    Read read_;  // slots and bytes read since the ring was last empty
     // VLAN tag and ol_flags of the frame or GSO batch that was read last.
     std::optional<std::uint16_t> vlan_tag_;
     std::uint64_t flags_ = 0;

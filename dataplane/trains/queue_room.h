@@ -12,8 +12,8 @@ namespace posthaste::dataplane {
 // so the frame is not shed. This reuses the LRO bit: no port turns LRO on, so no driver sets it.
 inline constexpr std::uint64_t kQueueHasRoom = RTE_MBUF_F_RX_LRO;
 
-// Whether a queue is over half full although half of its capacity was read since it was last empty.
-// A burst that fits the queue cannot cause that.
+// Detects lasting overload: a queue is over half full, although half of its capacity was read since
+// it was last empty. A single burst of traffic that fits into the queue cannot cause that.
 [[nodiscard]] constexpr bool stays_half_full(std::uint64_t waiting,
                                              std::uint64_t read,
                                              std::uint64_t capacity) noexcept {

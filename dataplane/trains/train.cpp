@@ -20,7 +20,7 @@ constexpr std::uint32_t kIpv6NextHeaderAt = 6;
 
 struct UdpPlace {
     routing::Family family = routing::Family::ipv4;
-    std::uint32_t begin = 0;  // offset of the UDP header; 0: not unfragmented UDP
+    std::uint32_t begin = 0;  // offset of the UDP header; 0: not UDP, or an IP fragment
     std::uint32_t end = 0;
 };
 
@@ -45,7 +45,8 @@ UdpPlace find_udp(const std::uint8_t* frame) noexcept {
     return {};
 }
 
-// Sets the total length. Updates the checksum incrementally (RFC 1624), so a wrong one stays wrong.
+// Sets the IPv4 total length. Updates the header checksum incrementally (RFC 1624), so that a wrong
+// checksum stays wrong.
 void change_ipv4_length(std::uint8_t* ip, std::uint32_t bytes) noexcept {
     namespace outer = routing::outer;
     std::uint64_t sum = outer::load<std::uint16_t>(ip + kIpv4ChecksumAt) ^ 0xffffU;
@@ -82,9 +83,9 @@ Train Train::of(std::span<const std::uint8_t> head, std::uint32_t frame_bytes) n
     train.headers_ = train.next_ = headers;
     train.segment_ = segment;
     train.end_ = udp.end;
-    // A single datagram with stray bytes after its message is malformed, and must not be split into
-    // valid frames. A frame longer than `head` exceeds any single datagram of the port, so it is a
-    // GSO batch.
+    // Tell a GSO batch from a single datagram with stray bytes after its message, which is
+    // malformed and must not be split into valid frames. It is a batch if a second message follows,
+    // or if it is longer than `head`, which can hold any single datagram of the port.
     return udp.end > head.size() || train.has_second_message(head) ? train : Train();
 }
 

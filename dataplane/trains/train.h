@@ -20,8 +20,8 @@ class Train {
 
     Train() = default;  // has no segments
 
-    // `head` is the start of an untagged frame of `frame_bytes`. The result has no segments if the
-    // frame is not a GSO batch.
+    // Parses a frame without a VLAN tag. `head` holds the first bytes of the frame, and
+    // `frame_bytes` is its full length. The result has no segments if the frame is not a GSO batch.
     [[nodiscard]] static Train of(std::span<const std::uint8_t> head,
                                   std::uint32_t frame_bytes) noexcept;
 

@@ -27,7 +27,8 @@ inline constexpr TenantIndex kNoTenant = 0;
 inline constexpr TenantIndex kUnknownTenant = 1;
 inline constexpr std::size_t kTenantIndexes = 512;
 
-// Keywords that `accept_from` allows besides tenant names. No tenant can have such a name.
+// Keywords for `accept_from`, besides tenant names: all configured tenants, and agents without a
+// tenant. No tenant can have such a name.
 inline constexpr std::string_view kAllTenantsWord = "@tenants";
 inline constexpr std::string_view kNoTenantWord = "@anonymous";
 
@@ -35,12 +36,12 @@ struct AccessRule {
     std::string tenant;
     std::vector<std::string> accept_from{};  // empty: accepts everyone
     bool enforce = true;
-    std::string place{};  // FILE:LINE of accept_from, or of the section if it lacks the key
+    std::string place{};  // for diagnostics: FILE:LINE of accept_from, or else of its section
 };
 
 enum class AccessVerdict : std::uint8_t {
     allowed,
-    counted,  // it would be refused, but the rule is not enforced
+    counted,  // the rule denies the frame but is not enforced: count and forward it
     refused,
 };
 
@@ -50,15 +51,15 @@ class AccessRules {
 
     // Everyone may send to everyone.
     AccessRules() = default;
-    // `rules` has one rule for each tenant. A tenant keeps the index that it has in `before`. The
-    // index of a removed tenant is reused as late as possible; until then that index is treated
-    // like kUnknownTenant.
+    // `rules` has one rule for each tenant. `before` is the previous configuration, from which each
+    // tenant keeps its TenantIndex. The index of a removed tenant is reused as late as possible;
+    // until then that index is treated like kUnknownTenant.
     AccessRules(std::span<const AccessRule> rules, const AccessRules& before);
 
-    // Whether any tenant has `accept_from`.
+    // Whether any tenant restricts its senders with an `accept_from` list.
     [[nodiscard]] bool any() const noexcept { return any_; }
 
-    // Whether the tenant has `accept_from`.
+    // Whether tenant `to` restricts its senders with an `accept_from` list.
     [[nodiscard]] bool is_guarded(TenantIndex to) const noexcept { return has(guarded_, to); }
 
     // Whether tenant `to` accepts `from`, or has no `accept_from`. Ignores `enforce`.
@@ -118,11 +119,13 @@ class AccessRules {
     void enter(std::size_t rule, std::uint64_t number, TenantIndex index);
     void compile(const AccessRule& rule);
 
-    alignas(64) std::array<Bits, kTenantIndexes> unwanted_{};  // [to]: a bit per denied sender
+    // Bit `from` of unwanted_[to] is set if tenant `to` does not accept messages from `from`.
+    alignas(64) std::array<Bits, kTenantIndexes> unwanted_{};
     Bits guarded_{};
     Bits enforced_{};
     std::array<std::uint64_t, kTenantIndexes> numbers_{};
-    std::array<TenantIndex, 2 * kTenantIndexes> slots_{};  // hash table by number, linear probing
+    // Hash table from tenant_number() to TenantIndex, with linear probing.
+    std::array<TenantIndex, 2 * kTenantIndexes> slots_{};
     std::array<std::uint16_t, kTenantIndexes> rule_at_{};
     std::vector<AccessRule> rules_;
     std::map<std::string, TenantIndex, std::less<>> index_by_name_;

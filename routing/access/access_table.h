@@ -22,7 +22,8 @@ class AccessCounts {
     struct Totals {
         std::uint64_t refused_to = 0;
         std::uint64_t refused_from = 0;
-        std::uint64_t counted_to = 0;  // denied by a rule that is not enforced
+        // Frames to and from the tenant that a rule denied, but that passed as it is not enforced.
+        std::uint64_t counted_to = 0;
         std::uint64_t counted_from = 0;
     };
 
@@ -43,7 +44,7 @@ class AccessCounts {
 
 class AccessTable {
   public:
-    // Assigns a TenantSlot to each tenant in `rules`.
+    // Registers each tenant of `rules` in `slots`, and maps its TenantSlot to its TenantIndex.
     AccessTable(AccessRules rules,
                 TenantSlots& slots,
                 std::shared_ptr<WaysBack> ways,
@@ -58,7 +59,7 @@ class AccessTable {
     [[nodiscard]] TenantIndex index_of(TenantSlot slot) const noexcept { return index_[slot]; }
 
     static constexpr unsigned kMaySend = 1;
-    static constexpr unsigned kMayAnswer = 2;  // the sender's rule accepts the receiver
+    static constexpr unsigned kMayAnswer = 2;  // the access rules also allow the reverse direction
 
     // Returns the kMaySend and kMayAnswer bits for a pair of tenants, with one load.
     [[nodiscard]] unsigned rights(TenantIndex from, TenantIndex to) const noexcept {

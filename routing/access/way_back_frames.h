@@ -10,8 +10,8 @@
 
 namespace posthaste::routing::way_back {
 
-// Whether the frame is a single message to an agent id: neither a batch, whose records may be
-// anything, nor a frame of a feed.
+// Whether the frame is a single message to an agent id. False for a batch, which may contain any
+// kind of message, and for a pub/sub frame.
 [[nodiscard]] inline bool is_single(const WireHeader& header) noexcept {
     const std::uint16_t flags = header.flags;
     return header.addressing_strategy == 0 && (flags & flag::packed) == 0 &&
@@ -27,8 +27,8 @@ namespace posthaste::routing::way_back {
     return (header.performative == kInform || header.performative == kFailure) && is_single(header);
 }
 
-// Whether a library sends this frame only to serve a request from the receiver: a reply, a failure,
-// a stream part, or a provider's ping.
+// Whether a client library sends this kind of frame only while it serves a request from the frame's
+// receiver: a reply, a failure, a part of a streamed reply, or a provider's ping.
 [[nodiscard]] inline bool serves_request(const WireHeader& header) noexcept {
     const std::uint16_t flags = header.flags;
     return (header.performative == kInform || header.performative == kFailure) &&
@@ -43,7 +43,8 @@ namespace posthaste::routing::way_back {
     return (header.flags & (kPing | flag::part)) == kPing && header.payload_length == 0;
 }
 
-// Whether a basic client, which has no library, may send this frame as its reply.
+// Whether the frame may use a reply permission that is limited to its conversation. Clients without
+// a Posthaste library reply in this way.
 [[nodiscard]] inline bool may_continue_conversation(const WireHeader& header) noexcept {
     return header.performative != kRequest && is_single(header);
 }

@@ -42,7 +42,8 @@ WaysBack::~WaysBack() {
     munmap(words_, capacity() * kEntryBytes);
 }
 
-// Searches the set's other seven entries. XOR with `i` gives each key its own probe order.
+// Looks for an unexpired entry for `way` in the seven entries of its cache line that is_open() has
+// not checked. XOR with `i` gives each key its own probe order.
 bool WaysBack::is_open_beside(Way way, std::uint32_t now_ms) const noexcept {
     for (std::size_t i = 1; i < kLineEntries; ++i) {
         const std::uint64_t word = load((way & mask_) ^ i);
@@ -101,9 +102,9 @@ void WaysBack::put(Way way,
     }
 }
 
-// Returns the position in `line` of the entry to evict. `by`: the new entry's Opener and 8-bit
-// sender hash. The new entry counts towards the share of its port, tenant and sender. If two shares
-// are equal, the victim comes from the share that includes the new entry.
+// Returns the position in `line` (a full set) of the entry to evict. It belongs to the port, then
+// the tenant, then the sender that holds the most entries in the set. `by` is the new entry's
+// Opener and 8-bit sender hash. The new entry counts as held too, and its holder loses a tie.
 std::size_t WaysBack::victim(const std::array<std::uint64_t, kLineEntries>& line,
                              std::size_t home,
                              std::uint32_t by,

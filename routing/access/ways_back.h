@@ -25,37 +25,41 @@ namespace posthaste::routing {
 
 class WaysBack {
   public:
-    static constexpr std::uint32_t kLastsMs = 3'600'000;  // minimum lifetime after a refresh
+    // Minimum lifetime of a reply permission after it was granted or refreshed.
+    static constexpr std::uint32_t kLastsMs = 3'600'000;
     static constexpr std::size_t kEntriesMin = 8;
     static constexpr std::size_t kEntriesMax = std::size_t{1} << 26;
 
     using Way = std::uint64_t;
-    // Quota owner of an entry, used for fair eviction. See opener().
+    // The port and tenant to which an entry is charged, for fair eviction. See opener().
     using Opener = std::uint16_t;
 
-    // Computes permission keys (Way). Small enough for a burst loop to keep a copy in registers.
+    // Computes the hash keys (Way) of reply permissions. Small enough for a loop over a burst to
+    // keep a copy in registers.
     class Namer {
       public:
         explicit Namer(std::uint64_t secret) noexcept;
 
-        // Key that lets `peer` reply to `beginner`, the agent that sent first.
+        // Key of the permission for `peer` to reply to `beginner`, the agent that sent first.
         [[nodiscard]] Way from_agent(const AgentId& peer, const AgentId& beginner) const noexcept {
             return folded_product(of_id(beginner, keys_[0], keys_[1]),
                                   of_id(peer, keys_[2], keys_[3]));
         }
 
-        // Key that lets any agent on `router` reply. That router does the per-agent check.
+        // Key of the permission for any agent on `router` to reply to `beginner`, the agent that
+        // sent first. That router checks the individual agent.
         [[nodiscard]] Way from_router(std::uint16_t router,
                                       const AgentId& beginner) const noexcept {
             return folded_product(of_id(beginner, keys_[0], keys_[1]), keys_[4] ^ router);
         }
 
-        // Restricts `way` to one conversation. mix() spreads consecutive ids over the sets.
+        // Derives from `way` the key of a permission that covers only one conversation. mix()
+        // spreads consecutive conversation ids over the table.
         [[nodiscard]] Way within(Way way, std::uint64_t conversation) const noexcept {
             return folded_product(way ^ keys_[4], mix(conversation ^ keys_[5]));
         }
 
-        // Restricts `way` to end-to-end ACKs.
+        // Derives from `way` the key of a permission that covers only end-to-end ACKs.
         [[nodiscard]] Way for_reports(Way way) const noexcept { return mix(way ^ keys_[2]); }
 
         // Key that records a policy redirect of messages from `sender` to `target`.
@@ -63,7 +67,8 @@ class WaysBack {
             return mix(from_agent(sender, target) ^ keys_[3]);
         }
 
-        // 8-bit hash by which eviction distinguishes senders with the same quota owner.
+        // 8-bit hash of a sender's id, by which eviction tells apart senders of one port and
+        // tenant.
         [[nodiscard]] std::uint8_t mark_of(const AgentId& sender) const noexcept {
             return static_cast<std::uint8_t>(mix(of_id(sender, keys_[0], keys_[1])));
         }
@@ -95,8 +100,9 @@ class WaysBack {
     WaysBack(const WaysBack&) = delete;
     WaysBack& operator=(const WaysBack&) = delete;
 
-    // Builds a quota owner. `place`: a port below 64, or 64 plus the number of a router.
-    // Permissions for one conversation have their own quota, since there may be many more of them.
+    // Returns the owner to which a new entry is charged for fair eviction. `place`: the ingress
+    // port (below 64), or 64 plus the number of the router that relayed the message. Permissions
+    // for a single conversation are charged separately, since there may be many more of them.
     [[nodiscard]] static Opener opener(unsigned place,
                                        unsigned tenant,
                                        bool within_conversation) noexcept {
@@ -121,7 +127,8 @@ class WaysBack {
         return (is_of(word, way) && ticks_left(word, now_ms) > 0) || is_open_beside(way, now_ms);
     }
 
-    // Grants or refreshes a permission. An existing entry is written at most once per tick (16 s).
+    // Grants or refreshes a reply permission. Expiry times have a resolution of 16 s, so refreshing
+    // writes to an entry at most that often.
     void open(Way way,
               Opener by,
               std::uint32_t now_ms,
@@ -143,8 +150,8 @@ class WaysBack {
         return inserts_.sum([](const Inserts& own) { return own.replaced.load(); });
     }
 
-    // Number of evicted permissions that were granted or refreshed in the current or the previous
-    // 16 s tick, so at most 33 s earlier. Their calls may still have been pending.
+    // Number of permissions that were evicted within two 16 s clock ticks (at most 33 s) of being
+    // granted or refreshed. The requests that they belonged to may still have been pending.
     [[nodiscard]] std::uint64_t evicted_young() const noexcept {
         return inserts_.sum([](const Inserts& own) { return own.evicted_young.load(); });
     }
@@ -159,11 +166,11 @@ class WaysBack {
     static constexpr std::size_t kLineEntries = 8;
     static constexpr std::size_t kEntryBytes = 9;  // a 64-bit word and an 8-bit sender hash
     static constexpr unsigned kMarkBits = 8;
-    static constexpr unsigned kPlaceShift = 9;  // position of `place` in an Opener
+    static constexpr unsigned kPlaceShift = 9;  // bit offset of the port or router in an Opener
     static constexpr unsigned kEndShift = 16;
     static constexpr unsigned kEndBits = 12;
     static constexpr unsigned kHashShift = kEndShift + kEndBits;
-    static constexpr unsigned kTickShift = 14;  // a tick is 2^14 ms, about 16 s
+    static constexpr unsigned kTickShift = 14;  // expiry times count ticks of 2^14 ms, about 16 s
     static constexpr std::uint32_t kLastsTicks = (kLastsMs >> kTickShift) + 2;
     static_assert(kEntriesMax <= std::size_t{1} << kHashShift);
 
@@ -188,7 +195,7 @@ class WaysBack {
         return hash_part(way) << kHashShift | end << kEndShift | by;
     }
 
-    // Ticks until an entry in use expires; 0 or less if it has expired.
+    // Returns the 16 s ticks until the nonempty entry `word` expires; 0 or less if it has expired.
     [[nodiscard]] static int ticks_left(std::uint64_t word, std::uint32_t now_ms) noexcept {
         const auto left = static_cast<std::uint32_t>(word >> kEndShift) - (now_ms >> kTickShift);
         return static_cast<std::int32_t>(left << (32 - kEndBits)) >> (32 - kEndBits);

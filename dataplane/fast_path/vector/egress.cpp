@@ -122,7 +122,7 @@ class Egress {
             group[source_] = is_ipv6 ? to.source + kTemplatesOfFamily : to.source;
             ipv6_ |= group.lanes(is_ipv6);
             with_adjacency |= group.lanes(to.adjacency != std::uint32_t{routing::kNoAdjacency});
-            // IPv6 requires a UDP checksum. If the frame has none, the stage computes it.
+            // IPv6 requires a UDP checksum. If the frame has none, the slow path computes it.
             fast_.leave(group.lanes(is_ipv6 & (group[fast_.udp_length_checksum] >> 16 == 0)),
                         SlowReason::headers);
         }
@@ -141,7 +141,9 @@ class Egress {
     POSTHASTE_VECTOR_INLINE void choose_templates() noexcept {
         std::uint64_t ports = forwarding_.up_ports & fast_.ports_with_room;
         if (fast_.port.role == Role::fabric) {
-            ports &= forwarding_.edge_ports;  // fabric templates would add `relayed` a second time
+            // Frames from the fabric leave only by edge ports here. They already have the `relayed`
+            // flag, which a fabric port's header template would add to the checksum a second time.
+            ports &= forwarding_.edge_ports;
         }
         const PreparedPort& ingress = forwarding_.prepared[burst_.ingress];
         LaneMask usable;
@@ -175,7 +177,7 @@ class Egress {
     }
 
     // Selects the header template and size limit by destination address. Called for a message that
-    // exceeds the smallest size limit on its egress port, or whose template is empty.
+    // exceeds the smallest size limit on its egress port, or whose template has no source address.
     void choose_by_address(unsigned lane) noexcept {
         routing::IpAddress ip{.family = Family::ipv4};
         outer::store(ip.bytes.data(), ipv4_[lane]);
@@ -192,7 +194,7 @@ class Egress {
         }
     }
 
-    // Makes the frame begin where its new outer headers will.
+    // Adjusts the start of the mbuf's data to the length of the new Ethernet, IP and UDP headers.
     POSTHASTE_VECTOR_INLINE void move_start(unsigned lane) noexcept {
         rte_mbuf& buffer = *burst_.frame[lane];
         const std::ptrdiff_t before = forwarding_.prepared[port_[lane]].link_bytes() +
@@ -209,7 +211,8 @@ class Egress {
 
     template <Family kFamily>
     POSTHASTE_VECTOR void write(LaneMask lanes) noexcept {
-        std::array<std::uint8_t, 80> spare;  // dummy write target for a group's inactive lanes
+        // Dummy write target for the elements of a SIMD vector whose frames are not in `lanes`.
+        std::array<std::uint8_t, 80> spare;
         alignas(64) std::array<std::uint8_t*, kBurstMax> some_starts;
         alignas(64) std::array<std::uint8_t*, kBurstMax> some_messages;
         const auto nowhere = reinterpret_cast<std::uintptr_t>(spare.data());
@@ -230,8 +233,8 @@ class Egress {
         }
     }
 
-    // Writes the outer headers of one group; some writes overlap earlier ones. The UDP checksum is
-    // updated incrementally (RFC 1624, equation 3).
+    // Writes the Ethernet, IP and UDP headers of one SIMD group of frames; some writes overlap
+    // earlier ones. The UDP checksum is updated incrementally (RFC 1624, equation 3).
     template <Family kFamily>
     POSTHASTE_VECTOR_INLINE void write_group(Group group,
                                              Places<std::uint8_t> start,
@@ -287,18 +290,18 @@ class Egress {
     const Routes& routes_;
     const std::uint8_t* templates_;
     const LaneMask lanes_;
-    LaneMask with_endpoint_;  // lanes whose NextHop does not contain the addresses
+    LaneMask with_endpoint_;  // frames whose NextHop only refers to the destination addresses
     LaneMask remote_;
     LaneMask detours_;
-    LaneMask other_template_;  // lanes whose template differs from the first lane's
-    LaneMask ipv6_;            // lanes that leave over IPv6
+    LaneMask other_template_;  // frames with another header template than the first frame
+    LaneMask ipv6_;            // frames that leave over IPv6
 
-    // Each lane's destination addresses, in memory order, and egress port.
+    // Each frame's destination addresses, in network byte order, and its egress port.
     Column ipv4_;
     Column mac_;
     Column mac_end_udp_port_;
     Column port_;
-    Column source_;       // number of the template within its port
+    Column source_;       // index of the header template among those of the egress port
     Column template_at_;  // byte offset of the template from templates_
     Endpoints endpoints_;
     std::array<std::uint16_t, kBurstMax> detour_;

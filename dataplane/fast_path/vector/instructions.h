@@ -42,7 +42,7 @@ using RegisterLongs = std::uint64_t __attribute__((vector_size(16 * kParts)));
 
 #if POSTHASTE_LANES == 16
 
-// Builds a register from part(0), part(1) and so on.
+// Builds a SIMD register from the 16-byte values part(0), part(1) and so on.
 template <typename Part>
 POSTHASTE_VECTOR_INLINE Register join(const Part& part) noexcept {
     Register all = _mm512_maskz_broadcast_i32x4(0xffff, part(0));
@@ -51,7 +51,7 @@ POSTHASTE_VECTOR_INLINE Register join(const Part& part) noexcept {
     return _mm512_mask_broadcast_i32x4(all, 0xf000, part(3));
 }
 
-// Calls use(number, part) for each part.
+// Calls use(index, part) for each 16-byte part of the register.
 template <typename Use>
 POSTHASTE_VECTOR_INLINE void split(Register all, const Use& use) noexcept {
     use(0, _mm512_extracti32x4_epi32(all, 0));
@@ -91,7 +91,7 @@ POSTHASTE_VECTOR_INLINE std::uint32_t sign_bits(Register words) noexcept {
     return static_cast<std::uint32_t>(_mm256_movemask_ps(_mm256_castsi256_ps(words)));
 }
 
-// Hashes each part separately, since many CPUs with AVX2 lack VAES.
+// Hashes one id per 16-byte part, each with its own AES instructions: many AVX2 CPUs lack VAES.
 template <typename Id>
 POSTHASTE_VECTOR_INLINE Register hash_parts(const Id& id, const routing::AesKeys& keys) noexcept {
     return join([&](unsigned part)

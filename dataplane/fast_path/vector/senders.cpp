@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Accepts the senders that source_check() and check_routers() accept.
+// Validates the senders of frames, as the slow path's source_check() and check_routers() do.
 #include "dataplane/burst/fabric_sources.h"
 #include "dataplane/fast_path/vector/steps.h"
 
@@ -7,13 +7,14 @@ namespace posthaste::dataplane::POSTHASTE_WIDTH {
 
 namespace {
 
-// The lanes whose ingress port, and whose source addresses, match the sender's registration.
+// The frames whose ingress port, and the frames whose source addresses, match their sender's
+// registration.
 struct Agreement {
     LaneMask port;
     LaneMask addresses;
 };
 
-// The lanes whose sender has an id that nobody can register.
+// Returns the frames whose source id is nil or kRouterId, which no agent can register.
 POSTHASTE_VECTOR_INLINE LaneMask with_reserved_id(const FastBurst& fast, LaneMask lanes) noexcept {
     static constexpr routing::AgentId kNil{};
     LaneMask reserved;
@@ -25,8 +26,8 @@ POSTHASTE_VECTOR_INLINE LaneMask with_reserved_id(const FastBurst& fast, LaneMas
     return reserved;
 }
 
-// Returns the open lanes whose source IP address is not a known router's. Equal addresses are
-// looked up once, since most bursts come from few routers.
+// Returns the frames, among those still on the fast path, whose source IP address is not a known
+// router's. Equal addresses are looked up once, since most bursts come from few routers.
 POSTHASTE_VECTOR LaneMask from_strangers(const FastBurst& fast,
                                          const FabricSources& routers) noexcept {
     LaneMask strangers;
@@ -54,7 +55,8 @@ POSTHASTE_VECTOR LaneMask from_strangers(const FastBurst& fast,
     return strangers;
 }
 
-// Compares frames with their senders' host records, for addresses that do not fit into a NextHop.
+// Compares each frame's port and source addresses with its sender's registered Endpoint. For
+// senders whose addresses do not fit into a NextHop.
 POSTHASTE_VECTOR Agreement compare_hosts(const FastBurst& fast, LaneMask lanes) noexcept {
     Endpoints hosts;
     find_hosts(fast.tables.fib, fast.senders, lanes, lanes, hosts);
@@ -92,7 +94,7 @@ POSTHASTE_VECTOR Agreement compare_hosts(const FastBurst& fast, LaneMask lanes) 
 
 }  // namespace
 
-// Heartbeats are checked strictly, whatever the port's source_check setting.
+// A heartbeat's port and source addresses are all checked, whatever the port's source_check is.
 POSTHASTE_VECTOR void check_senders(FastBurst& fast) noexcept {
     using routing::NextHop;
     if (fast.port.role == Role::fabric && fast.forwarding.fabric_sources != nullptr) {

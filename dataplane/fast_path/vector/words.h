@@ -47,7 +47,7 @@ POSTHASTE_VECTOR_INLINE Pointers select(std::uint32_t bits,
     return (own & bits) == 0 ? Pointers{} + other : one;
 }
 
-// Sixteen bytes of each frame.
+// Sixteen bytes of each frame of a SIMD group: `a` has bytes 0 to 3 of every frame, and so on.
 struct FourWords {
     Words a, b, c, d;
 };
@@ -139,7 +139,7 @@ POSTHASTE_VECTOR_INLINE void store_shorts(std::uint16_t* to, Words words, Flags 
     *to = where != 0 ? static_cast<std::uint16_t>(words) : *to;
 }
 
-// Adds up the words of the register of(lane), for each lane.
+// Returns a vector whose element n is the sum of all 32-bit words of the register of(n).
 template <typename Of>
 POSTHASTE_VECTOR_INLINE Words totals(const Of& of) noexcept {
     const RegisterWords eight = of(0);
@@ -151,7 +151,7 @@ POSTHASTE_VECTOR_INLINE Words totals(const Of& of) noexcept {
 
 #else
 
-// Loads 16 bytes from each of the lanes `row`, `row` + 4 and so on into one register.
+// Loads the 16 bytes at each of at(row), at(row + 4) and so on into one register.
 template <typename At>
 POSTHASTE_VECTOR_INLINE Register row_of(const At& at, unsigned row) noexcept {
     return join([&](unsigned part)
@@ -176,8 +176,8 @@ POSTHASTE_VECTOR_INLINE void scatter(const At& at, const FourWords& words) noexc
     }
 }
 
-// Packs each frame's 16 XOR bytes into one word, which takes fewer instructions than a
-// transposition. Packing saturates, so a nonzero difference stays nonzero.
+// XORs the two 16-byte values of each frame and packs the result into one 32-bit word, which takes
+// fewer instructions than a transposition. Packing saturates, so a nonzero result stays nonzero.
 template <typename One, typename Other>
 POSTHASTE_VECTOR_INLINE Flags are_equal(const One& one, const Other& other) noexcept {
     Register rows[4];
@@ -229,7 +229,8 @@ POSTHASTE_VECTOR_INLINE Words totals(const Of& of) noexcept {
 
 #endif
 
-// Ones-complement sums (RFC 1071), as in routing/frame/outer_layout.h.
+// Ones' complement sums (RFC 1071): halves() adds the two 16-bit halves of each word, and fold()
+// reduces each word to 16 bits.
 POSTHASTE_VECTOR_INLINE Words halves(Words words) noexcept {
     return (words & 0xffff) + (words >> 16);
 }
@@ -256,7 +257,8 @@ POSTHASTE_VECTOR_INLINE Flags is_above(Words one, Words other) noexcept {
     return Flags(one) > Flags(other);
 }
 
-// kLanes consecutive lanes, starting at `first`, that are processed as one vector.
+// A SIMD group: the kLanes consecutive frames of a burst, from index `first` on, that are processed
+// as one vector.
 struct Group {
     static constexpr std::uint32_t kAll = (1U << kLanes) - 1;
 
@@ -275,7 +277,8 @@ struct Group {
         return {&pointers[first]};
     }
 
-    // Copies the group's pointers, so that they can stay in registers across fences and stores.
+    // Copies this group's elements of a per-frame pointer array. The compiler can keep the copies
+    // in registers across fences and stores.
     template <typename T>
     [[nodiscard]] POSTHASTE_VECTOR_INLINE std::array<T*, kLanes> copy(
         const std::array<T*, kBurstMax>& pointers) const noexcept {
@@ -300,7 +303,7 @@ struct Group {
     }
 };
 
-// A range of the groups that contain any of the given lanes.
+// For range-based for loops: the SIMD groups (Group) that contain any of the given frames.
 class Groups {
   public:
     explicit Groups(LaneMask lanes) noexcept : left_(lanes.bits() & kAllLanes) {}
@@ -318,13 +321,15 @@ class Groups {
     friend bool operator==(Groups, Groups) = default;
 
   private:
-    // Width 1 is used only for single-frame bursts. This mask lets the compiler remove its loops.
+    // kLanes is 1 only for bursts of a single frame. This mask tells the compiler so, which lets it
+    // remove the loops over groups.
     static constexpr std::uint64_t kAllLanes = kLanes == 1 ? 1 : ~std::uint64_t{0};
 
     std::uint64_t left_;
 };
 
-// One past the last lane of the last group that contains any of `lanes`, which must not be empty.
+// Returns the frame index just past the last SIMD group that contains any of `lanes`. `lanes` must
+// not be empty.
 [[nodiscard]] inline unsigned end_of_groups(LaneMask lanes) noexcept {
     return kLanes == 1 ? 1
                        : (static_cast<unsigned>(std::bit_width(lanes.bits())) + kLanes - 1) /
