@@ -15,9 +15,10 @@ namespace posthaste::dataplane {
 
 class IdleWait {
   public:
-    static constexpr int kLongestMs = 50;  // longest sleep: not every change calls wake()
+    // Longest sleep. It is bounded because some changes that concern the worker do not call wake().
+    static constexpr int kLongestMs = 50;
 
-    // Without sockets, possible() is false and wait() must not be called.
+    // If `sockets` is empty, possible() is false and wait() must not be called.
     explicit IdleWait(std::span<const int> sockets);
 
     [[nodiscard]] bool possible() const noexcept { return !sources_.empty(); }

@@ -21,8 +21,9 @@ class PollTime {
     // Call after each iteration of the worker's loop that moved frames.
     void note_frames(std::uint64_t tsc) noexcept {
         const bool follows = tsc - last_tsc_ < ms_ / kSuccessionsPerMs;
-        // With a shared core, also expect more after a pause if the frames before the pause were in
-        // close succession: those probably ended with a reply, so this is the next request.
+        // Expect another frame soon if these frames closely followed the previous ones. On a shared
+        // core, also expect one if the frames before this pause came in close succession: they
+        // probably ended with a reply, so this is the next request.
         expects_more_ = follows || (shares_core_ && followed_);
         followed_ = follows;
         last_tsc_ = tsc;
@@ -48,8 +49,10 @@ class PollTime {
     }
 
   private:
-    static constexpr std::uint64_t kPollsPerMs = 20;       // an idle worker polls for 50 us
-    static constexpr std::uint64_t kSuccessionsPerMs = 5;  // frames within 200 us follow closely
+    // An idle worker polls for 1/20 ms = 50 us, about as long as waking it from sleep would take.
+    static constexpr std::uint64_t kPollsPerMs = 20;
+    // Frames less than 1/5 ms = 200 us apart count as following each other closely.
+    static constexpr std::uint64_t kSuccessionsPerMs = 5;
     static constexpr std::uint64_t kPauseMinMs = 4, kPauseMaxMs = 256, kRecursMs = 20;
 
     std::uint64_t ms_;

@@ -14,8 +14,8 @@ class WakeEvent {
     WakeEvent(const WakeEvent&) = delete;
     WakeEvent& operator=(const WakeEvent&) = delete;
 
-    // Becomes readable when wake() finds the thread asleep. `sleep` must wait for this descriptor
-    // too.
+    // Becomes readable when wake() finds the thread asleep. The `sleep` callback of sleep_unless()
+    // must include this descriptor in its poll set.
     [[nodiscard]] int fd() const noexcept { return fd_; }
 
     // Called by the thread that sleeps. Calls `sleep()` unless `work_left()` is true, and returns

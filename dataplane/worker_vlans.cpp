@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Worker: the receive queues of a device that has several ports; see vlans/README.md.
+// The part of Worker that serves a receive queue shared by several VLAN ports of one device; see
+// vlans/README.md.
 #include "dataplane/stages/receive.h"
 #include "dataplane/worker.h"
 
@@ -16,7 +17,8 @@ unsigned Worker::serve_vlans(const ForwardingState& forwarding, std::size_t queu
         if (backlog.is_in_use()) {
             shed_surplus(forwarding, queue);
             frames = backlog.take_oldest(options_.burst);
-            more = backlog.size() > options_.burst;  // an empty backlog would end load shedding
+            // Leave frames in the backlog: emptying it would reset the overload state.
+            more = backlog.size() > options_.burst;
         } else {
             receive(burst_, port.ethdev, rx.queue, options_.burst);
             frames = std::span(burst_.frame).first(burst_.received.count());
@@ -34,8 +36,9 @@ unsigned Worker::serve_vlans(const ForwardingState& forwarding, std::size_t queu
     return total;
 }
 
-// Forwards one burst of a port that has at least `least` sorted frames; false if no port has. One
-// iteration can yield more frames than a transmit backlog holds, so they are sent at once.
+// Forwards one burst for a VLAN port that has at least `least` frames waiting in the VlanSorter;
+// returns false if no port has. Transmits right away, because one iteration of the worker's loop
+// can produce more frames than a transmit backlog holds.
 bool Worker::forward_sorted(const ForwardingState& forwarding,
                             std::size_t queue,
                             unsigned least) noexcept {

@@ -2,9 +2,10 @@
 // OverloadState: whether a receive queue is under sustained overload, and how many of its frames
 // may wait. It counts frames, not time. Owned by one lcore.
 //
-// Classifying frames slows a worker down, so a backlog that is only capped would persist after the
-// excess load has ended. Under overload, the lowest priority is therefore shed until the backlog is
-// drained. The overload then ends, unless more frames are being shed than that slowdown explains.
+// Shedding requires classifying frames by priority, which slows a worker down. A backlog that is
+// only capped would therefore persist after the excess load has ended. So under overload, the
+// lowest priority is shed until the backlog is drained. The overload then ends, unless more frames
+// are being shed than that slowdown explains.
 #pragma once
 
 #include <algorithm>
@@ -16,17 +17,17 @@ namespace posthaste::dataplane {
 
 class OverloadState {
   public:
-    // A "ring" is the receive ring's capacity, in frames. Overload is sustained once this many
-    // rings were forwarded while over half a ring was queued, or one ring while a whole ring was
-    // queued. For comparison: at 90% load, a pause that filled the ring leaves a backlog that is
-    // halved after five rings.
+    // Let R be the receive ring's capacity in frames. A queue counts as overloaded after
+    // kSustainedRings * R frames were forwarded while over R/2 were queued, or R frames while R
+    // were queued. For comparison: at 90% load, a pause that filled the ring leaves a backlog that
+    // is halved after 5 * R frames.
     static constexpr std::uint64_t kSustainedRings = 8;
     // Shedding may fail to drain the backlog: the lowest priority may be too rare, or the
-    // ShedBudget used up. So a flush (see is_flushing()) starts whenever this many times the ring's
-    // capacity was forwarded with little shedding.
+    // ShedBudget used up. So a phase of stronger shedding (a flush) starts whenever this many times
+    // the receive ring's capacity was forwarded while at most a third of the frames were shed.
     static constexpr std::uint64_t kRingsBetweenFlushes = 64;
-    // Most frames that a flush sheds, as a multiple of the ring's capacity. Covers the backlog, a
-    // full ring, and new arrivals.
+    // Most frames that one flush (a phase of stronger shedding) drops, as a multiple of the receive
+    // ring's capacity. Covers the backlog, a full ring, and new arrivals.
     static constexpr std::uint32_t kFlushedRingsMax = 4;
 
     // `turn_frames`: the most frames that a worker takes from the queue in one loop iteration.
@@ -43,16 +44,16 @@ class OverloadState {
         return heavy_frames_ > std::uint64_t{2} * ring_;
     }
 
-    // An overload has just ended, and the backlog has not been empty since. If the backlog grows,
-    // the overload resumes at once.
+    // Whether an overload has just ended, and the backlog has not been empty since. If the backlog
+    // grows in this state, the overload resumes at once.
     [[nodiscard]] bool may_resume() const noexcept { return resumable_frames_ != 0; }
 
     // A flush is a phase of stronger shedding that drains the backlog. It sheds priorities up to
     // the median of the arriving frames, regardless of the ShedBudget.
     [[nodiscard]] bool is_flushing() const noexcept { return to_flush_ != 0; }
 
-    // Largest backlog, in frames, that counts as drained. It is one frame more than a loop
-    // iteration takes, since an empty backlog would end the overload.
+    // Largest backlog, in frames, that counts as drained. It is one frame more than the worker
+    // forwards per loop iteration, because an empty backlog would reset the overload state.
     [[nodiscard]] std::uint32_t drained_size() const noexcept {
         return std::min(ring_ / 2, turn_ + 1);
     }
@@ -70,8 +71,8 @@ class OverloadState {
 
     // The backlog's state before the forwarded frames are taken from it.
     struct Backlog {
-        std::uint32_t waiting;  // queued frames, excluding spared (exempt) ones
-        bool is_full;           // holds a whole ring of frames, including spared ones
+        std::uint32_t waiting;  // queued frames, excluding those exempt from shedding
+        bool is_full;           // all queued frames together would fill the receive ring
         bool is_ring_empty;
     };
 
@@ -91,7 +92,7 @@ class OverloadState {
         to_flush_ -= std::min(to_flush_, frames);
     }
 
-    // Call when the backlog is empty, or holds mostly spared frames.
+    // Call when the backlog is empty, or holds mostly frames that are exempt from shedding.
     void reset() noexcept { *this = OverloadState(ring_, turn_); }
 
   private:
@@ -111,11 +112,14 @@ class OverloadState {
 
     std::uint32_t ring_;
     std::uint32_t turn_;
-    std::uint64_t pressure_ = 0;  // weighted count of frames forwarded; see kSustainedRings
-    // Twice the frames shed, less those forwarded. It stays above 0 while over a third are shed.
+    // Frames forwarded while the backlog was long; see kSustainedRings for the weights.
+    std::uint64_t pressure_ = 0;
+    // Twice the frames shed, minus the frames forwarded. It stays above 0 while over a third of all
+    // frames are shed.
     std::uint32_t heavy_ = 0;
     std::uint64_t heavy_frames_ = 0;  // frames forwarded since heavy_ was last 0
-    std::uint32_t light_frames_ = 0;  // frames forwarded while heavy_ was 0, since the last flush
+    // Frames forwarded with little shedding (heavy_ was 0) since to_flush_ was last set.
+    std::uint32_t light_frames_ = 0;
     std::uint32_t to_flush_ = 0;
     std::uint64_t resumable_frames_ = 0;  // frames to forward until may_resume() ends
 };

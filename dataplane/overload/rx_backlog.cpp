@@ -18,10 +18,10 @@ constexpr std::array kCountedClasses = {
     ShedClass::low, ShedClass::normal, ShedClass::high, ShedClass::spared};
 constexpr auto kClassesToShed = static_cast<std::size_t>(ShedClass::kept);
 
-constexpr std::uint32_t kArrivalBursts = 16;  // bursts in the moving average arrivals_
+constexpr std::uint32_t kArrivalBursts = 16;  // length of the moving average arrivals_, in bursts
 
-// Calls visit(lane) for each lane, using TZCNT: the compiler's BSF takes several cycles on AMD's
-// Zen 1 to 3. CPUs without TZCNT run this encoding as BSF.
+// Calls visit(index) for each set bit of `lanes`, using TZCNT: the compiler's BSF takes several
+// cycles on AMD's Zen 1 to 3. CPUs without TZCNT run this encoding as BSF.
 template <typename Visit>
 void visit_lanes_by_tzcnt(LaneMask lanes, Visit visit) noexcept {
     for (std::uint64_t bits = lanes.bits(); bits != 0; bits &= bits - 1) {
@@ -44,9 +44,10 @@ LaneMask last_lanes(LaneMask lanes, unsigned most) noexcept {
     return lanes - LaneMask::first(last_left_out + 1);
 }
 
-// Returns the offset of the descriptor whose status shows that the ring has room; 0 if the ring is
-// too small. A driver refills up to two bursts of descriptors late, and reports the descriptor
-// before those as free even in a full ring, so the offset keeps a margin from the end.
+// Returns the offset of the RX descriptor whose status is polled to see whether the receive ring
+// has room; 0 if the ring is too small. The offset keeps a margin from the ring's end: a driver may
+// delay refilling up to two bursts of descriptors, and reports the descriptor before them as free
+// even in a full ring.
 std::uint16_t watched_offset_in(std::uint32_t ring_frames) noexcept {
     const std::uint32_t margin = std::max(ring_frames / 4, 4 * kBurstMax);
     return ring_frames < 2 * margin ? 0 : static_cast<std::uint16_t>(ring_frames - margin);
@@ -54,7 +55,8 @@ std::uint16_t watched_offset_in(std::uint32_t ring_frames) noexcept {
 
 }  // namespace
 
-// The arrays hold twice the largest backlog, so that frames rarely need moving to the front.
+// frames_ and marks_ hold twice the largest backlog, so that their contents rarely need to be moved
+// back to the start of the arrays.
 RxBacklog::RxBacklog(std::uint32_t ring_frames,
                      std::uint32_t turn_frames,
                      bool has_descriptor_status)
@@ -75,10 +77,10 @@ bool RxBacklog::ring_has_room(std::uint16_t ethdev, std::uint16_t queue) const n
            rte_eth_rx_descriptor_status(ethdev, queue, watched_offset_) == RTE_ETH_RX_DESC_AVAIL;
 }
 
-// Whether further frames may stay in the receive ring instead of being read ahead. Under overload,
-// shedding needs some frames in the backlog to choose from. The ring is kept empty in a severe
-// overload, so that it can absorb a pause of the worker, and while an overload with mixed
-// priorities may resume.
+// Whether further frames may stay in the receive ring instead of being moved to the backlog. Under
+// overload, shedding needs some frames in the backlog to choose from. The ring is kept empty in two
+// cases: in a severe overload, so that it can absorb a pause of the worker; and just after an
+// overload, if the traffic has mixed priorities.
 bool RxBacklog::may_leave_in_ring() const noexcept {
     const std::uint32_t needed = kBurstMax + (is_overloaded() ? state_.drained_size() : 0);
     const bool is_mixed = classifier_.lowest() != classifier_.highest();
@@ -90,8 +92,8 @@ std::uint32_t RxBacklog::limit() const noexcept {
     if (!is_overloaded()) {
         return ring_;
     }
-    // Use a higher limit while a sender is exempt from shedding (spared): its first frames were
-    // classified before it was recognised, so they count as ordinary frames.
+    // Use a higher limit while a sender is exempt from shedding (spared). That sender's first
+    // frames were classified before it became exempt, so they still count against the limit.
     if (spared() != 0) {
         return ring_ / 2;
     }
@@ -102,8 +104,9 @@ std::uint32_t RxBacklog::limit() const noexcept {
 }
 
 void RxBacklog::read_ahead(std::uint16_t ethdev, std::uint16_t queue, bool pool_is_short) noexcept {
-    // Keep reading when the limit falls, so that a higher priority is still noticed. If frames of a
-    // higher priority exceed the limit, the ring must not overflow behind them.
+    // Keep reading from the ring even if limit() has fallen below the backlog's size, so that
+    // frames of a higher priority are still noticed. If such frames pile up beyond the limit, read
+    // up to the ring's capacity, so that the ring does not overflow behind them.
     const std::uint32_t usual = limit() + spared();
     const bool is_piled_up =
         size() > usual + kBurstMax && classifier_.lowest() != classifier_.highest();
@@ -189,7 +192,7 @@ std::uint32_t RxBacklog::limit_for(std::size_t of) const noexcept {
         return state_.drained_size();
     }
     if (2 * arrived_below(of) > arrived_below(kClassesToShed)) {
-        return ring_;  // shedding the lower classes will make room
+        return ring_;  // most arrivals have a lower class, so shedding those is enough
     }
     return state_.is_flushing() ? state_.drained_size() : limit();
 }
@@ -203,7 +206,8 @@ RxBacklog::Surplus RxBacklog::take_surplus(std::span<rte_mbuf*, kBurstMax> taken
     }
     classify(caps, now_ms);
     if (spared() != 0 && size() - spared() <= std::min(spared(), ring_ / 4)) {
-        // The apparent overload was mostly one sender's window of frames, which is exempt.
+        // Most queued frames are one sender's flow-controlled window, which is exempt from
+        // shedding. That is no overload.
         state_.reset();
     }
     with_highest =
@@ -226,8 +230,9 @@ RxBacklog::Surplus RxBacklog::take_surplus(std::span<rte_mbuf*, kBurstMax> taken
     return {.count = count, .has_highest = quota[highest] != 0};
 }
 
-// Takes the newest `quota` frames of each class, `count` in all, and closes the gaps. It works on
-// blocks of kBurstMax slots, since the CPU could not predict a branch on one frame's class.
+// For each ShedClass c, moves the newest quota[c] frames to `taken`, `count` in all, and compacts
+// the backlog. It uses bit masks for kBurstMax frames at a time, since the CPU could not predict a
+// branch on one frame's class.
 void RxBacklog::take_newest(ByClass quota, unsigned count, rte_mbuf** taken) noexcept {
     rte_mbuf** const frames = frames_.get();
     ShedMark* const marks = marks_.get();

@@ -51,7 +51,8 @@ void shed(Burst& burst, const PortView& port, routing::FairRate& errors) noexcep
         view = {};
         burst.reason[lane] = routing::Drop::shed;
         burst.slow_reason[lane] = SlowReason::shed;
-        // Check the frame again: a peer that shares the buffer may have changed it.
+        // The frame was classified as a message, but check again: a process that shares the
+        // buffer's memory may have changed it since.
         const routing::WireHeader* const header = apparent_message(*frame);
         if (header == nullptr || !wants_error(*header)) {
             continue;

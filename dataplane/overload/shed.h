@@ -13,16 +13,17 @@
 
 namespace posthaste::dataplane {
 
-// Counts and frees classified messages of one port without reading their bytes. `frames` must not
-// be empty. Returns false and does nothing if `may_answer` and a sender asks for an error; use
-// shed() then.
+// Sheds messages of one port that ShedClassifier has seen: counts and frees them without reading
+// their bytes. `frames` must not be empty. Returns false and does nothing if `may_answer` is set
+// and a sender asks for an error frame; use shed() then.
 [[nodiscard]] bool shed_in_bulk(std::span<rte_mbuf* const> frames,
                                 std::uint16_t port,
                                 bool may_answer,
                                 WorkerCounters& worker) noexcept;
 
-// Drops all live lanes, none of which may be ShedClass::kept. Parses only as many frames as
-// `errors` has tokens for, so that answer() can send their error frames.
+// Drops all remaining frames of the burst, none of which may be ShedClass::kept. Parses only as
+// many frames as the rate limiter `errors` has tokens for, so that answer() can send their error
+// frames.
 void shed(Burst& burst, const PortView& port, routing::FairRate& errors) noexcept;
 
 }  // namespace posthaste::dataplane

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// ShedBudget: limits the share of a worker's time for shedding frames of the highest priority that
-// is arriving. Such shedding makes room for no more important message, so it must not cost much
-// throughput. Beyond the limit, frames are lost in the full ring. Times are TSC cycles. Owned by
-// one worker.
+// ShedBudget: limits the share of its time that a worker spends on shedding frames of the highest
+// priority in the current traffic. Shedding those frames helps no more important message, so it
+// must not cost much throughput. Once the budget is used up, the receive ring overflows and drops
+// frames instead. Times are TSC cycles. Owned by one worker.
 #pragma once
 
 #include <algorithm>
@@ -13,11 +13,12 @@ namespace posthaste::dataplane {
 class ShedBudget {
   public:
     static constexpr std::int64_t kShare = 16;    // shedding may use 1/kShare of the time
-    static constexpr std::int64_t kSavedMs = 20;  // allowance of shedding time for short floods
-    // Replaces kShare once a flood has used up the allowance. The ring then overflows anyway, and
-    // shedding only serves to send error frames.
+    static constexpr std::int64_t kSavedMs = 20;  // unused shedding time saved up for short floods
+    // Replaces kShare once a flood has used up the saved shedding time. The receive ring then
+    // overflows anyway, and shedding only serves to send error frames.
     static constexpr std::int64_t kShareInLongFlood = 256;
-    static constexpr unsigned kErrorsPerPeriod = 32;  // error frames; the last burst may exceed it
+    // Error frames for shed messages per kErrorPeriodMs. A period's last burst may exceed this.
+    static constexpr unsigned kErrorsPerPeriod = 32;
     static constexpr std::uint32_t kErrorPeriodMs = 4;
 
     explicit ShedBudget(std::uint64_t cycles_per_ms, std::int64_t saved_ms = kSavedMs) noexcept
@@ -39,7 +40,8 @@ class ShedBudget {
     }
 
     // Limits error frames to kErrorsPerPeriod. An error frame costs as much as several forwarded
-    // frames, and `error_rate` alone would allow a second's worth at the start of an overload.
+    // frames, and the port's `error_rate` setting alone would allow a second's worth of them at the
+    // start of an overload.
     [[nodiscard]] bool allows_errors(std::uint32_t now_ms) const noexcept {
         return now_ms / kErrorPeriodMs != period_ || errors_ < kErrorsPerPeriod;
     }
@@ -50,7 +52,8 @@ class ShedBudget {
     }
 
   private:
-    // Size and level of the token bucket, in elapsed cycles. A cycle of shedding costs kShare.
+    // Capacity (most_) and level (left_) of the token bucket. Each elapsed TSC cycle adds one
+    // token, and each cycle spent on shedding costs kShare tokens, or kShareInLongFlood.
     std::int64_t most_;
     std::int64_t left_ = 0;
     std::uint64_t last_tsc_ = 0;

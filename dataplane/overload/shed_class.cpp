@@ -15,18 +15,20 @@ namespace posthaste::dataplane {
 
 namespace {
 
-// The 16 bytes from the first Ethertype on, for UDP in one IP family, with or without a VLAN tag.
+// Expected value and mask of the 16 bytes that start at a frame's first Ethertype. There is one
+// pattern for each case of UDP: IPv4 or IPv6, with or without a VLAN tag.
 struct alignas(64) UdpPattern {
     std::array<std::uint8_t, 16> bytes{};
     std::array<std::uint8_t, 16> mask{};
     std::array<std::uint8_t, 16> ip_words{};  // mask of the IPv4 header length (IHL)
     std::uint8_t ip_at = 0;
     std::uint8_t ip_words_mask = 0;  // mask of the IHL within the IP header's first byte
-    std::uint8_t payload_at = 0;     // UDP payload offset, excluding the IPv4 header
+    std::uint8_t payload_at = 0;     // UDP payload offset; for IPv4, add the IP header's length
 };
 
-// Three bits of the two Ethertypes choose the only pattern that a frame can match. So mixed
-// families and tags cost no mispredicted branch.
+// Returns the index of the only UdpPattern that a frame can match. The arguments are the first byte
+// of the Ethertype, and the byte at that position behind a possible VLAN tag. There is no branch,
+// so a mix of IPv4, IPv6 and VLAN frames causes no mispredictions.
 constexpr unsigned udp_pattern_index(std::uint8_t first_type, std::uint8_t second_type) noexcept {
     return (first_type & 3U) + (second_type & 2U) * 2;
 }
@@ -107,7 +109,7 @@ class UdpLayout {
     std::size_t payload_at_;
 };
 
-// Null unless the frame has a UDP payload that is long enough for a message.
+// Returns the frame's UDP payload; null if it has none that is long enough for a message.
 [[gnu::always_inline]] inline const std::uint8_t* udp_payload_in(const std::uint8_t* frame,
                                                                  std::size_t bytes) noexcept {
     if (bytes < routing::kHeaderBytesMin) [[unlikely]] {
@@ -131,7 +133,8 @@ class UdpLayout {
     return is(routing::Type::detour_message);
 }
 
-// Returns the frame's ShedMark, and stores its flags in the mbuf for asks_for_error().
+// Returns the frame's ShedMark, and stores the message's header flags in the mbuf for
+// asks_for_error().
 [[gnu::always_inline]] inline ShedMark mark_payload(const std::uint8_t* payload,
                                                     rte_mbuf& frame) noexcept {
     constexpr unsigned kMarkedFlags = routing::flag::acknowledge | routing::flag::report;
@@ -146,7 +149,7 @@ class UdpLayout {
     return static_cast<ShedMark>(mark);
 }
 
-// Returns the lanes whose class is higher than `of`.
+// Returns a mask of the frames whose ShedClass in `marks` is higher than `of`.
 LaneMask lanes_above(const ShedMark* marks, ShedClass of) noexcept {
     LaneMask higher;
     for (unsigned bit = 2 * bit_of(of); bit <= bit_of(ShedClass::kept); bit *= 2) {
@@ -157,8 +160,8 @@ LaneMask lanes_above(const ShedMark* marks, ShedClass of) noexcept {
 
 constexpr unsigned kClassBits = bit_of(ShedClass::spared) - 1;
 
-// Applies priority caps only to the frames' ShedMarks. The frames must not change, because their
-// authentication tags are not verified yet.
+// Lowers the ShedClass in `marks` for messages above their sender's priority cap. The frames
+// themselves must not change, because their authentication tags are not verified yet.
 void cap_marks(LaneMask all,
                ShedMark* marks,
                const std::array<const routing::WireHeader*, kBurstMax>& headers,
@@ -204,7 +207,8 @@ void ShedClassifier::classify(std::span<rte_mbuf* const> frames,
         ol_flags |= frame->ol_flags;
         shortest = std::min<unsigned>(shortest, frame->data_len);
     }
-    // Most frames have the same layout as the first. Assuming so avoids dependent loads.
+    // Most frames have their UDP payload at the same offset as the first frame. Assuming so avoids
+    // loads that depend on each frame's headers.
     Headers headers;
     std::size_t alike = 0;
     if (!frames.empty() && shortest >= routing::kHeaderBytesMin) [[likely]] {
@@ -259,12 +263,14 @@ void ShedClassifier::restart() noexcept {
     outranked_ = 0;
 }
 
-// Returns the lanes of the dominant agent, by the Boyer-Moore majority vote, with a bounded lead.
-// The bound lets the next agent take over before half a ring of its frames waits, as when a long
-// reply follows a long request.
+// Returns the frames among `lanes` that come from the dominant source agent (the leader), found by
+// the Boyer-Moore majority vote. The vote's counter (`lead`) is capped, so that another agent can
+// become leader before its frames fill half the receive ring, as when a long reply follows a long
+// request.
 //
 // Among many agents the leader changes constantly. So the leader's frames are returned only while
-// its lead exceeds an eighth of the ring, and the scan stops once the lead has fallen to 0 twice.
+// the counter exceeds an eighth of the ring's capacity, and the scan stops once the counter has
+// fallen to 0 twice.
 LaneMask ShedClassifier::of_leader(Vote& vote,
                                    LaneMask lanes,
                                    const Headers& headers) const noexcept {

@@ -15,19 +15,20 @@
 
 namespace posthaste::dataplane {
 
-// Messages of a lower class are shed first. Critical messages and all other frames are `kept`.
-// Frames that are `spared` are kept too, and do not count as waiting, so they cause no other frame
-// to be shed.
+// Messages of a lower class are shed first. `kept`: never shed; critical messages, and frames that
+// are not messages. `spared`: never shed and not counted in the backlog's size, so these frames
+// cause no other frame to be shed.
 enum class ShedClass : std::uint8_t { low, normal, high, kept, spared };
 
-// Classifies by the frame's priority alone; never returns `spared`.
+// Classifies by the frame's priority alone; never returns ShedClass::spared.
 [[nodiscard]] ShedClass shed_class_of(const rte_mbuf& frame) noexcept;
 
 // The header of a frame that looks like a message; null for all others.
 [[nodiscard]] const routing::WireHeader* apparent_message(const rte_mbuf& frame) noexcept;
 
-// One byte for each classified frame. For a message it holds bit_of() its ShedClass, and the header
-// flags `acknowledge` and `report`. For other frames it is 0, unless they are ShedClass::spared.
+// The result of classifying one frame. For a message it is bit_of(its ShedClass), ORed with the
+// header flags `acknowledge` and `report`. For other frames it is 0. For any frame that is exempt
+// from shedding it is just bit_of(ShedClass::spared).
 enum class ShedMark : std::uint8_t {};
 
 [[nodiscard]] constexpr unsigned bit_of(ShedClass of) noexcept {
@@ -51,8 +52,8 @@ enum class ShedMark : std::uint8_t {};
     return (frame.hash.usr & routing::flag::want_error) != 0;
 }
 
-// Classifies the frames of one queue in order, and spares (exempts) those that are no sign of
-// overload.
+// Classifies the frames of one receive queue in order, and exempts from shedding (spares) those
+// that are no sign of overload.
 //
 // A sender that waits for ACKs keeps a window of frames in flight, which may exceed any ring.
 // Shedding them would gain nothing, since the sender slows down by itself when frames are queued.
@@ -62,8 +63,8 @@ class ShedClassifier {
   public:
     static constexpr std::uint32_t kRememberedMs = 5'000;
 
-    // `ring_frames`: capacity of the receive ring. The spared sender loses its exemption for that
-    // many frames whenever another sender's message has a higher class.
+    // `ring_frames`: capacity of the receive ring. The sender that is exempt from shedding loses
+    // its exemption for that many frames whenever another sender's message has a higher ShedClass.
     explicit ShedClassifier(std::uint32_t ring_frames) noexcept : ring_frames_(ring_frames) {}
 
     // Writes a ShedMark for each of at most kBurstMax frames. `marks` must have room for kBurstMax.
@@ -90,7 +91,7 @@ class ShedClassifier {
   private:
     struct Vote {
         routing::AgentId leader{};
-        std::uint32_t lead = 0;  // the leader's frames minus those of all other agents
+        std::uint32_t lead = 0;  // Boyer-Moore majority count: leader's frames minus all others
     };
 
     using Headers = std::array<const routing::WireHeader*, kBurstMax>;
@@ -106,9 +107,9 @@ class ShedClassifier {
     std::uint32_t ring_frames_;
     Vote senders_;
     Vote receivers_;
-    ShedClass of_sender_ = ShedClass::kept;  // class of the leading sender's last message
-    std::uint32_t outranked_ = 0;            // frames until the sender is spared again
-    unsigned recent_ = 0;                    // bit_of() each class seen in kRememberedMs
+    ShedClass of_sender_ = ShedClass::kept;  // class of the dominant sender's last message
+    std::uint32_t outranked_ = 0;            // frames until the dominant sender is exempt again
+    unsigned recent_ = 0;                    // mask of the classes seen within kRememberedMs
     // When each class was last seen.
     std::array<std::uint32_t, static_cast<std::size_t>(ShedClass::spared)> seen_ms_{};
 };

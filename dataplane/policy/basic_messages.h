@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// BasicMessages: a worker's cache of facts about recent messages from basic clients, whose frames
-// lack some of the information that policies need. It survives reloads. Entries can be evicted, so
-// no guarantee depends on it.
+// BasicMessages: a worker's cache of facts about recent messages from basic clients (those that do
+// not set the `extended` flag). Their frames lack some of the information that content policies
+// need. The cache survives configuration reloads. Entries can be evicted, so no guarantee depends
+// on it.
 #pragma once
 
 #include <array>
@@ -19,10 +20,10 @@ class BasicMessages {
         std::uint64_t hash = 0;
         routing::AgentId capability;  // target of a fragmented message; later fragments omit it
         bool has_capability = false;
-        std::uint8_t copies = 0;  // redirected copies of a single-frame message
+        std::uint8_t copies = 0;  // times that this single-frame message arrived and was redirected
     };
 
-    // Returns the message's note; null if it has none.
+    // Returns the cache entry for the message with this header; null if there is none.
     [[nodiscard]] const Note* find(const routing::WireHeader& header) const noexcept {
         const std::uint64_t hash = hash_of(header);
         return notes_[hash % kNotes].hash == hash ? &notes_[hash % kNotes] : nullptr;

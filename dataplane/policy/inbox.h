@@ -35,12 +35,12 @@ class PolicyInbox {
 
     [[nodiscard]] bool empty() const noexcept;
 
-    // Makes a burst of the next frames that have the same port and Revisit. False: there are none,
-    // or the pool has no mbuf.
+    // Fills `burst` with the next queued frames that have the same ingress port and Revisit value.
+    // Returns false if the inbox is empty or `pool` has no mbuf.
     [[nodiscard]] bool fill(Burst& burst, rte_mempool* pool, std::uint32_t now_ms) noexcept;
 
-    // Scratch memory for the stages: two buffers of routing::WholeFrame::kMax bytes, and an array
-    // for the positions of a batch's records.
+    // Scratch memory for the policy stages. frame_buffer(0) and frame_buffer(1) each have
+    // routing::WholeFrame::kMax bytes. places() holds positions of messages within a batch frame.
     [[nodiscard]] std::uint8_t* frame_buffer(unsigned which) noexcept;
     [[nodiscard]] std::span<std::uint16_t> places() noexcept;
 
@@ -57,7 +57,7 @@ class PolicyInbox {
     bool has_next_ = false;  // a frame was taken from the ring, and is in no burst yet
 };
 
-// Copies a frame into an mbuf, whose checksum counts as verified. Null: there is no mbuf.
+// Copies a frame into a new mbuf, and flags its checksum as verified. Null: `pool` is empty.
 [[nodiscard]] rte_mbuf* mbuf_of(const routing::WholeFrame& frame, rte_mempool* pool) noexcept;
 
 }  // namespace posthaste::dataplane

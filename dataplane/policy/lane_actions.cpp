@@ -70,7 +70,8 @@ LaneActions::LaneActions(Burst& burst,
     }
 }
 
-// Returns space for the error's TLVs within the frame itself, which is being dropped.
+// Returns space for the TLVs of an error response. The space lies within the frame that is being
+// dropped, behind its fixed header.
 std::span<std::uint8_t> LaneActions::room_for_error_tlvs() const noexcept {
     const std::span first = first_segment(burst_.frame[lane_]);
     const std::size_t begin = view().message + routing::kHeaderBytesMin;
@@ -100,9 +101,10 @@ void LaneActions::refuse(routing::Drop why, std::span<const std::uint16_t> struc
         }
         tlvs.put(routing::Tlv::struck, std::span(list).first(2 * count));
     }
-    // The policy age tells the sender that an earlier copy met the same policies. Beyond the
-    // sender's own port, that is true only for a message to an agent id: an earlier copy of a
-    // message to a capability may have gone to another provider.
+    // The policy_age TLV says for how many ms these policies have applied. The sender concludes
+    // that its earlier transmissions within that time were refused too. Past the ingress policies
+    // of the sender's own port, that holds only for a message to an agent id: an earlier
+    // transmission to a capability may have gone to another provider.
     const bool is_first_hop = direction_ == routing::PolicyDirection::in &&
                               tables_.forwarding.ports[burst_.ingress].role == Role::edge;
     if (is_first_hop || !burst_.to_capability.has(lane_)) {
@@ -164,7 +166,7 @@ bool LaneActions::replace(const std::uint8_t* frame, std::uint16_t payload_bytes
         return false;
     }
     shorten(burst_, lane_, 1);
-    // The frame is now a single segment, so shorten() can also lengthen it.
+    // The call above has left a single mbuf segment, so shorten() can now also lengthen the frame.
     shorten(burst_, lane_, bytes);
     std::memcpy(bytes_of(first), frame, bytes);
     burst_.view[lane_].payload_bytes = payload_bytes;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// LaneActions: the actions that policies can apply to one lane's frame. Lives on the lcore's stack.
+// LaneActions: the actions that content policies can apply to one frame of a burst. Lives on the
+// lcore's stack.
 #pragma once
 
 #include <cstdint>
@@ -12,8 +13,8 @@
 
 namespace posthaste::dataplane {
 
-// Sends a copy of the frame on the mirror port of the policy at `rank`. False: the copy was lost,
-// and counted as such.
+// Sends a copy of the frame on the mirror port of the policy with index `rank` in the PolicySet.
+// Returns false if the copy could not be sent, and counts it as lost.
 bool send_to_mirror(const PolicyTables& tables,
                     const routing::WholeFrame& frame,
                     unsigned rank,
@@ -21,7 +22,7 @@ bool send_to_mirror(const PolicyTables& tables,
 
 class LaneActions {
   public:
-    // The lane must be live and hold a message.
+    // `lane`: the frame's index in the burst. The frame must be a message, and in Burst::live.
     LaneActions(Burst& burst,
                 unsigned lane,
                 const PolicyTables& tables,
@@ -44,7 +45,8 @@ class LaneActions {
     // The frame as it arrived, in one contiguous buffer.
     [[nodiscard]] const routing::WholeFrame& frame() const noexcept { return frame_; }
 
-    // The result of an earlier scan of the payload for these policies; null: there is none.
+    // The result of an earlier scan of the payload that covered all policies in `among`; null if
+    // there is none.
     [[nodiscard]] const routing::ScanResult* earlier_scan(
         routing::PolicyMask among) const noexcept {
         const auto direction = static_cast<std::size_t>(direction_);
@@ -52,7 +54,7 @@ class LaneActions {
         return burst_.scanned[direction].has(lane_) && result.answers(among) ? &result : nullptr;
     }
 
-    // The id of the capability that redirect() has given the frame; else null.
+    // The capability to which redirect() has readdressed the frame; null if it was not redirected.
     [[nodiscard]] const routing::AgentId* new_destination() const noexcept { return redirected_; }
 
     // Records for traces the rule that decided the verdict, or else any rule that matched. Ignores
@@ -66,29 +68,33 @@ class LaneActions {
 
     void drop(routing::Drop why) noexcept { burst_.drop(lane_, why); }
 
-    // Drops the frame by a policy's verdict. The error to an extended client carries the age of the
-    // policies and `struck`, the positions of a batch's rejected records.
+    // Drops the frame because a policy forbids it. If the frame has the `extended` flag, the error
+    // response says how long the policies have applied, and lists `struck`: for a batch frame, the
+    // positions of the rejected messages in it.
     void refuse(routing::Drop why, std::span<const std::uint16_t> struck = {}) noexcept;
     void refuse_after_failed_scan() noexcept;
     void tell_to_begin_again() noexcept;
-    // Drops a frame addressed to an agent id, and answers its sender, a basic client, on behalf of
-    // that agent.
+    // Drops a frame addressed to an agent id, and sends the end-to-end ACK `report` in that agent's
+    // name. For basic senders (no `extended` flag), which do not understand policy errors.
     void report(routing::Drop why, const routing::BasicReport& report) noexcept;
     // Makes the sender get an error for the dropped frame, even if it did not ask for one.
     void demand_error() noexcept;
 
-    // Mirrors `message`, which is the frame or one record of its batch. False: the copy was lost.
+    // Copies `message` to the mirror port of the policy with index `rank`. `message` is this frame
+    // or, for a batch frame, one of the messages in it. Returns false if the copy was lost.
     bool mirror(const routing::WholeFrame& message, unsigned rank) noexcept {
         return send_to_mirror(tables_, message, rank, burst_.frame[lane_]->pool);
     }
 
     void redirect(unsigned rank) noexcept;
 
-    // Replaces the payload by one zero byte, and raises the message's fragment count by one.
+    // Turns a fragment into a substitute that reveals no content to the receiver: its payload
+    // becomes one zero byte, and the message's fragment count in its header rises by one.
     // `count_at`: the offset of that count in the frame.
     void replace_by_stand_in(std::size_t count_at) noexcept;
 
-    // Replaces the frame by one with the same headers and another payload. False: it does not fit.
+    // Overwrites this frame with `frame`, which has the same headers and another payload. Returns
+    // false if `frame` does not fit the first mbuf segment.
     [[nodiscard]] bool replace(const std::uint8_t* frame, std::uint16_t payload_bytes) noexcept;
 
     void hand_over(unsigned worker) noexcept;

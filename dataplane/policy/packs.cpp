@@ -20,7 +20,7 @@ class PackVerdicts {
           among_(among),
           places_(lane.inbox().places()) {}
 
-    // Scans all records, without updating the policies' counters.
+    // Scans all messages (records) in the batch, without updating the policies' counters.
     void search() noexcept {
         routing::PackReader pack(lane_.frame().payload());
         while (pack.next()) {
@@ -46,7 +46,7 @@ class PackVerdicts {
         } else if (stopped_ > 0 && routing::sender_can_resend(flags)) {
             return_to_sender();
         } else if (stopped_ > 0 && (is_of_feed || routing::is_provider_pack(lane_.header()))) {
-            lane_.refuse(routing::Drop::policy);  // its sender then sends each message alone
+            lane_.refuse(routing::Drop::policy);  // the sender then sends each message unbatched
         } else if (matching_ > 0) {
             strike();
         }
@@ -55,7 +55,8 @@ class PackVerdicts {
   private:
     static constexpr std::uint16_t kSendAlone = 0x8000;
 
-    // Scans one record. Returns the deciding policy, or null, and sets rank_.
+    // Scans one message of the batch. Returns the policy that decides its fate, and sets rank_ to
+    // that policy's index; null if no policy decides.
     const routing::Policy* search(const routing::PackReader& record) noexcept {
         scanner_.begin();
         scanner_.search(among_, record.data());
@@ -63,8 +64,8 @@ class PackVerdicts {
         return set_.decisive(scanner_.matched() & among_, rank_);
     }
 
-    // Scans the matching records again, and calls use(record, action) for each. Returns the values
-    // that `use` returned, without the nullopts.
+    // Scans again each message (record) of the batch that matched a rule, and calls use(record,
+    // action). Returns the values that `use` returned, without the nullopts.
     template <typename Use>
     std::span<const std::uint16_t> for_each_match(const Use& use) noexcept {
         std::size_t read = 0;
@@ -75,7 +76,8 @@ class PackVerdicts {
             }
             ++read;
             const routing::Policy* const policy = search(pack);
-            if (written == 0) {  // so the trace shows the first rejected record's rule, if any
+            // The trace shows the last rule noted. Stop noting after the first rejected message.
+            if (written == 0) {
                 lane_.note_rule(scanner_.first_rule(
                     policy == nullptr ? among_ : routing::PolicyMask{1} << rank_));
             }
@@ -93,8 +95,8 @@ class PackVerdicts {
         scanner_.counters(rank_).acted.add(1);
     }
 
-    // Refuses the batch and lists its rejected records. The sender retransmits the others, which
-    // are counted then.
+    // Drops the whole batch, with an error that lists the positions of the rejected messages. The
+    // sender retransmits the other messages, so their rule matches are not counted now.
     void return_to_sender() noexcept {
         const auto list =
             for_each_match([this](const routing::PackReader& record,
@@ -121,9 +123,9 @@ class PackVerdicts {
         return frame;
     }
 
-    // Builds a single message from a redirected record. The message may have the same ids as the
-    // batch. So if the batch is forwarded, the message must not ask for an error, which the sender
-    // would apply to the whole batch.
+    // Builds a standalone message from a redirected record of the batch. The message may have the
+    // same ids as the batch. So if the rest of the batch is forwarded, the message must not ask for
+    // an error, which the sender would apply to the whole batch.
     [[nodiscard]] routing::WholeFrame alone_for_redirect(
         const routing::PackReader& record) noexcept {
         const routing::WholeFrame frame = alone(record);
@@ -137,7 +139,8 @@ class PackVerdicts {
         return frame;
     }
 
-    // Applies the action. Returns the record's position if it must be removed from the batch.
+    // Applies a policy's action to one message (record) of the batch. Returns the record's position
+    // if it must be removed from the batch.
     std::optional<unsigned> act_on(const routing::PackReader& record,
                                    routing::PolicyAction action) noexcept {
         PolicyInbox& inbox = lane_.inbox();
@@ -193,10 +196,10 @@ class PackVerdicts {
     const routing::PolicySet& set_;
     routing::RuleScanner& scanner_;
     routing::PolicyMask among_;
-    std::span<std::uint16_t> places_;  // positions of the matching records
+    std::span<std::uint16_t> places_;  // positions in the batch of messages that matched
     std::size_t matching_ = 0;
     std::size_t stopped_ = 0;
-    std::size_t redirected_ = 0;  // subset of stopped_
+    std::size_t redirected_ = 0;  // messages that a policy redirects; also counted in stopped_
     std::size_t passing_ = 0;
     unsigned rank_ = 0;
     bool has_failed_ = false;

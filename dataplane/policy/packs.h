@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Applies content policies to a batch (pack): each record gets the verdict that it would get as a
-// single message. Runs on the lcore.
+// Applies content policies to a batch (pack), a frame that carries several small messages
+// (records). Each record gets the verdict that it would get as a single message. Runs on the lcore.
 //
-// If the sender can retransmit, the whole batch is refused with the positions of the rejected
-// records: only then can the sender be sure which have arrived. From other batches, the rejected
-// records are removed.
+// If the sender can retransmit, the whole batch is dropped, and the error lists the positions of
+// the rejected records. Only this lets the sender be sure which records have arrived. Otherwise the
+// rejected records are removed from the batch.
 #pragma once
 
 #include "dataplane/policy/lane_actions.h"
 
 namespace posthaste::dataplane {
 
-// The lane's payload must be of PayloadForm::records.
+// Applies the policies in `among` to a batch frame, whose payload must be PayloadForm::records.
 void police_pack(LaneActions& lane, routing::PolicyMask among) noexcept;
 
 }  // namespace posthaste::dataplane

@@ -26,7 +26,8 @@ bool takes_sender(routing::TenantSlot provider,
            routing::AccessVerdict::refused;
 }
 
-// Calls `visit` for each provider that is searched, until it returns false.
+// Calls `visit` for up to kAcceptingSearchMax providers of the set, skipping the message's sender.
+// Stops when `visit` returns false.
 template <typename Visit>
 void search_providers(const AcceptingAsk& ask, const Visit& visit) noexcept {
     const routing::ProviderList all = ask.set.providers();

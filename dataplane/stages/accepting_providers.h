@@ -13,8 +13,8 @@
 
 namespace posthaste::dataplane {
 
-// Most providers searched. In a larger set, the conversation id selects this many consecutive
-// providers.
+// Most providers that are examined in a search for one that accepts the sender. In a larger set, a
+// hash of the conversation id selects a range of this many providers.
 inline constexpr std::uint32_t kAcceptingSearchMax = 4'096;
 
 struct AcceptingAsk {
@@ -24,13 +24,14 @@ struct AcceptingAsk {
     bool relayed;
 };
 
-// If every searched provider refuses the sender, returns one of them; otherwise null. Providers in
-// any state count. The sender itself is skipped.
+// If the access rules of every examined provider refuse the sender, returns one of those providers;
+// otherwise null. Examines up to kAcceptingSearchMax providers in any state, except the sender
+// itself.
 [[nodiscard]] const routing::Provider* refusing_provider(
     const AcceptingAsk& ask, const routing::AccessTable& access) noexcept;
 
-// The route to an available provider that accepts the sender, by the frame's strategy. Null: there
-// is none.
+// Selects an available provider that accepts the sender, using the load-balancing strategy in the
+// frame's header. Returns the route to that provider; null if there is none.
 [[nodiscard]] const routing::FibEntry* choose_accepting(const AcceptingAsk& ask,
                                                         const CapabilityTables& tables,
                                                         std::uint32_t now_ms) noexcept;

@@ -29,8 +29,8 @@ bool comes_over_fabric(const Burst& burst, const ForwardingState& forwarding) no
     return forwarding.ports[burst.ingress].role == Role::fabric;
 }
 
-// Whether the agent is at another router. Includes a local agent that is draining here while it
-// runs there.
+// Whether the agent is registered at another router. That includes an agent that has moved there
+// while its registration here is still draining.
 bool is_at_router(const FibEntry& agent) noexcept {
     return agent.kind == routing::RouteKind::remote || agent.router != routing::kNoRouter;
 }
@@ -39,7 +39,8 @@ const FibEntry* agent_or_null(const FibEntry* entry) noexcept {
     return entry != nullptr && entry->kind != routing::RouteKind::capability ? entry : nullptr;
 }
 
-// Sets src_route and the sender's tenant. The other stages do not look up all senders.
+// Looks up the sender of each frame in `lanes`, and stores its route (src_route) and tenant in the
+// burst. Earlier stages do not look up every sender.
 void find_senders(Burst& burst, LaneMask lanes, const CapabilityTables& tables) noexcept {
     std::array<const routing::AgentId*, kBurstMax> ids{};
     std::array<const FibEntry*, kBurstMax> found{};
@@ -83,7 +84,8 @@ bool may_ask_for_sender(const Burst& burst,
     return known != Known::nowhere;
 }
 
-// Whether the receiver may not call the sender, and no policy has redirected a call between them.
+// Whether the access rules forbid the frame's receiver to call the frame's sender (the reverse
+// direction), and no policy has redirected a call between the two.
 bool lacks_right_to_call(const Burst& burst, unsigned lane, const AccessTable& access) noexcept {
     const AccessNote& note = burst.access[lane];
     const WireHeader& header = header_in(burst, lane);
@@ -93,9 +95,9 @@ bool lacks_right_to_call(const Burst& burst, unsigned lane, const AccessTable& a
            !ways.is_open(ways.namer().redirect(header.source, header.destination), burst.now_ms);
 }
 
-// Whether the frame continues a call that the rules no longer allow. A failure message is let
-// through, since it informs the caller. Only the provider's router knows all redirects, so only
-// that router makes this check.
+// Whether a provider's frame belongs to a call that the access rules no longer allow. A failure
+// message is let through, since it informs the caller. Only the provider's router knows whether a
+// policy redirected the call, so frames from other routers are not checked.
 bool is_revoked(const Burst& burst, unsigned lane, const ForwardingState& forwarding) noexcept {
     const WireHeader& header = header_in(burst, lane);
     const bool is_part =
@@ -128,10 +130,10 @@ bool is_on_way_back(const Burst& burst, unsigned lane, const ForwardingState& fo
     return takes(ways.namer().from_agent(header.source, header.destination));
 }
 
-// Whether a reply is forwarded unchecked, for the caller's router to authorize. While that router
-// is silent on the management network, it does not learn that a provider has moved here, so no ping
-// arrives to grant a reply permission. The caller's router still checks the reply against its own
-// permission.
+// Whether to forward a reply although this router has no reply permission for it. This applies
+// while the caller's router is unreachable on the management network. That router then cannot learn
+// that the provider has moved here, so the caller's pings, which would create the permission, do
+// not arrive. The caller's router still checks the reply against its own permissions.
 bool is_left_to_callers_router(const Burst& burst,
                                unsigned lane,
                                const ForwardingState& forwarding) noexcept {
@@ -146,12 +148,12 @@ bool is_left_to_callers_router(const Burst& burst,
            !lacks_right_to_call(burst, lane, *forwarding.access);
 }
 
-// Handles a lane whose receiver does not accept the sender: counts it, and drops it if the rule is
-// enforced.
+// Handles a frame whose receiver does not accept the sender: counts it, and drops it if the access
+// rule is enforced rather than only counted.
 void disallow(Burst& burst, unsigned lane, Drop why, const ForwardingState& forwarding) noexcept {
     const AccessTable& access = *forwarding.access;
-    // The unknown sender's route announcement (claim) may still arrive and name an accepted tenant,
-    // so use a retryable error.
+    // If another router relayed the frame and its sender is unknown here, the sender's route
+    // announcement may still arrive and name an accepted tenant. So use a retryable error.
     if (why == Drop::access && burst.src_route[lane] == nullptr && forwarding.asks_routers &&
         comes_over_fabric(burst, forwarding)) {
         why = Drop::no_way_back;
@@ -174,7 +176,8 @@ void disallow(Burst& burst, unsigned lane, Drop why, const ForwardingState& forw
 }
 
 // Drops a reply to a caller that is no longer authorized, and counts it as a refusal of the caller.
-// An extended provider then sends a failure instead.
+// A provider that set the `extended` flag gets Drop::revoked, and then sends the caller a failure
+// message instead.
 void refuse_answer(Burst& burst, unsigned lane, const AccessTable& access) noexcept {
     AccessNote& note = burst.access[lane];
     note = {.from = note.to, .to = note.from, .outcome = AccessOutcome::refused};
@@ -197,16 +200,17 @@ void judge_for_agent(Burst& burst, unsigned lane, const ForwardingState& forward
                is_left_to_callers_router(burst, lane, forwarding)) {
         note.outcome = AccessOutcome::way_back;
     } else {
-        // A reply gets a retryable error: after an agent's move or a restart, the caller's next
-        // frame grants the permission again.
+        // A reply that lacks a reply permission gets a retryable error. The permission may have
+        // been lost in an agent's move or a restart, and the caller's next frame grants it again.
         const bool may_open =
             routing::way_back::is_answer(header) && !routing::way_back::is_ping_of_caller(header);
         disallow(burst, lane, may_open ? Drop::no_way_back : Drop::access, forwarding);
     }
 }
 
-// Drops messages that name an exclusive capability but go to an agent outside the owning tenant.
-// The error makes the client library redirect the message, and its conversation, to the capability.
+// Drops messages that name a capability reserved for one tenant, but are addressed to an agent of
+// another tenant. The error makes the client library readdress the message, and its conversation,
+// to the capability.
 void refuse_foreign_providers(Burst& burst, const routing::NameOwners& owners) noexcept {
     for (const unsigned lane : burst.live - burst.to_capability) {
         const WireHeader& header = header_in(burst, lane);
@@ -218,7 +222,8 @@ void refuse_foreign_providers(Burst& burst, const routing::NameOwners& owners) n
     }
 }
 
-// The number of the destination's provider set. 0: it has none.
+// Returns the number of the provider set of the destination capability; 0 if the destination is not
+// a known capability.
 std::uint32_t set_number_for(const WireHeader& header, const CapabilityTables& tables) noexcept {
     if (!routing::is_capability_id(header.destination)) {
         return 0;
@@ -244,7 +249,9 @@ AcceptingAsk accepting_ask(const Burst& burst,
         set, header_in(burst, lane), burst.access[lane].from, comes_over_fabric(burst, forwarding)};
 }
 
-// Whether a pub/sub message may have a subscriber that refusing_provider() did not search.
+// For a pub/sub message that all examined subscribers refuse: whether another subscriber may accept
+// it. That is possible if a set is too large to search in full, or if a subscriber by name pattern
+// accepts the sender.
 bool may_have_other_listener(const Burst& burst,
                              unsigned lane,
                              const CapabilityTables& tables) noexcept {
@@ -262,8 +269,9 @@ bool may_have_other_listener(const Burst& burst,
     });
 }
 
-// Denies the lane if no provider accepts its sender, and returns true if so. The error is final
-// only if no provider can have been overlooked.
+// If no provider of the destination capability accepts the frame's sender, calls disallow() and
+// returns true. The error forbids a retry only if this router is sure that it has checked all
+// providers.
 bool refuse_if_unwanted(Burst& burst, unsigned lane, const CapabilityTables& tables) noexcept {
     const ForwardingState& forwarding = tables.forwarding;
     const routing::ProviderSet* const set = providers_for(header_in(burst, lane), tables);
@@ -298,8 +306,9 @@ void judge_for_provider(Burst& burst, unsigned lane, const CapabilityTables& tab
         if (other == nullptr && burst.revisit == Revisit::egress && set != nullptr &&
             refusing_provider(accepting_ask(burst, lane, *set, tables.forwarding), access) !=
                 nullptr) {
-            // The frame has passed this check before, so it must have been redirected. A copy that
-            // a policy has made lacks kRedirectedMark.
+            // No provider accepts the sender, yet the frame passed this check before an egress
+            // policy resubmitted it. So a policy must have redirected it. kRedirectedMark cannot
+            // show that, because a policy's copy of a frame loses the mbuf flags.
             note.outcome = AccessOutcome::redirected;
             return;
         }
@@ -320,8 +329,9 @@ void judge_for_provider(Burst& burst, unsigned lane, const CapabilityTables& tab
     }
 }
 
-// Grants reply permissions for a redirected message. The redirect's target may not accept the
-// sender, but the sender's ACKs must still reach it.
+// For a message that a policy redirected: grants the sender a reply permission towards the new
+// receiver. That receiver's tenant may not accept the sender, but the sender's ACKs must still
+// reach it.
 void open_way_to_target(const Burst& burst,
                         unsigned lane,
                         const ForwardingState& forwarding) noexcept {
@@ -345,8 +355,8 @@ void open_way_to_target(const Burst& burst,
     }
 }
 
-// Marks the lanes that a policy redirected: their header is anycast, but they are not in
-// Burst::anycast.
+// Marks the frames that a policy has redirected. Their header now addresses any one provider of a
+// capability, but they are not in Burst::anycast, which was set before the policies ran.
 void mark_redirected(Burst& burst) noexcept {
     constexpr auto kAny = static_cast<std::uint8_t>(routing::Addressing::capability_any);
     const LaneMask waiting = burst.live | burst.punted;
@@ -461,7 +471,8 @@ void open_way_back(const Burst& burst,
     const FibEntry* const sender = burst.src_route[lane];
     const TenantIndex from = burst.access[lane].from;
     const bool is_far = comes_over_fabric(burst, forwarding);
-    // The next router selects among its providers, which may belong to any tenant.
+    // For a message to a capability, the next router selects one of its own providers, which may
+    // belong to any tenant.
     const bool may_be_any = burst.to_capability.has(lane) && is_at_router(recipient);
     const bool is_needed = may_be_any
                                ? access.rules().is_guarded(from)

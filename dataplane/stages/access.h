@@ -2,8 +2,8 @@
 // access: enforces authorization between tenants (tools/docs/security.md). Runs on the lcore.
 // Without rules, it costs three branches per burst.
 //
-// Each router on a frame's path applies its own rules, and keeps its own reply permissions (ways
-// back).
+// Each router on a frame's path applies its own rules, and keeps its own reply permissions ("ways
+// back"). Such a permission lets B reply to A although A's tenant does not accept messages from B.
 #pragma once
 
 #include "dataplane/burst/burst.h"
@@ -13,16 +13,17 @@
 
 namespace posthaste::dataplane {
 
-// Checks messages addressed to agents, including any exclusive capability that they name. If the
-// port has ingress policies, it also refuses messages that no provider accepts, so that no policy
-// sees them. Runs before policy_in().
+// Applies the access rules to messages addressed to agents. If such a message names a capability
+// reserved for one tenant, the receiver must belong to that tenant. On a port with ingress
+// policies, also refuses messages to a capability if no provider accepts the sender, so that no
+// policy sees them. Runs before policy_in().
 void check_access(Burst& burst,
                   const CapabilityTables& tables,
                   routing::NegativeCache& negatives) noexcept;
 
-// Gives a message another provider if the chosen one refuses its sender, and grants reply
-// permissions. Punts relayed messages whose sender's tenant is not known yet. Runs after
-// capability().
+// Selects another provider for a message if the chosen one refuses its sender, and permits the
+// receivers to reply. Passes a message from another router to the control thread if its sender's
+// tenant is not known yet. Runs after capability().
 void guide_access(Burst& burst, const CapabilityTables& tables) noexcept;
 
 // Whether the rules allow a local subscriber to get its copy of a pub/sub message. Counts denials.
@@ -31,13 +32,15 @@ void guide_access(Burst& burst, const CapabilityTables& tables) noexcept;
                                 const routing::FibEntry& recipient,
                                 const ForwardingState& forwarding) noexcept;
 
-// Grants `recipient`, an agent or a router, a reply permission for the lane's message, if needed.
+// Permits `recipient`, an agent or a router, to reply to the message at index `lane`, in case the
+// access rules would refuse the reply.
 void open_way_back(const Burst& burst,
                    unsigned lane,
                    const routing::FibEntry& recipient,
                    const ForwardingState& forwarding) noexcept;
 
-// Whether the capability of a request has providers, and none of them accepts its sender.
+// Whether the capability that `request` addresses has providers, and none of them accepts senders
+// of the tenant `from`.
 [[nodiscard]] bool is_unwanted(const routing::WireHeader& request,
                                routing::TenantIndex from,
                                bool is_from_router,

@@ -14,7 +14,8 @@
 
 namespace posthaste::dataplane {
 
-// Counts a NegativeCache hit, unless the lookup found a stale route and so counts as found.
+// Counts a NegativeCache hit for the frame's destination. Skips a frame whose lookup returned a
+// stale route, because that lookup is already counted as successful.
 inline void count_negative_hit(const Burst& burst,
                                unsigned lane,
                                routing::LookupCounters& counters) noexcept {
@@ -23,8 +24,9 @@ inline void count_negative_hit(const Burst& burst,
     }
 }
 
-// Call it before the frames in Burst::unrouted are rewritten or answered. If the ring to the
-// control thread is full, the query is lost.
+// Requests route queries for the destinations of the frames in Burst::unrouted. Call it before
+// those frames are rewritten or turned into errors. If the ring to the control thread is full, the
+// query is lost.
 void ask_routers(const Burst& burst,
                  routing::NegativeCache& negatives,
                  SpscRing<routing::AgentId>& discovery_ring,

@@ -15,8 +15,8 @@ namespace posthaste::dataplane {
 // What a port's policies do with a message, in order of increasing severity.
 enum class ScanVerdict : std::uint8_t {
     clean,    // no rule matches
-    counted,  // it passes unchanged, and its matches remain to be counted
-    staged,   // the stage must decide: a policy acts on it, or it is a fragment
+    counted,  // passes unchanged; the caller must still count its rule matches
+    staged,   // needs the full policy stage, e.g. a policy acts on it, or it is a fragment
 };
 
 class BurstScans {
@@ -30,8 +30,8 @@ class BurstScans {
           scanned_(burst.scanned[static_cast<std::size_t>(direction)]),
           results_(burst.scan[static_cast<std::size_t>(direction)]) {}
 
-    // Scans the lane's message, unless an earlier scan covered this port's policies. `message` is
-    // that message or a copy of it, with contiguous TLVs and payload.
+    // Scans the message at index `lane` for the policies of `port`, unless an earlier scan covered
+    // them. `message` is that message or a copy of it, with contiguous TLVs and payload.
     [[nodiscard]] ScanVerdict verdict(unsigned lane,
                                       std::uint16_t port,
                                       const routing::WireHeader& message) noexcept {
@@ -59,14 +59,15 @@ class BurstScans {
         return matched == 0 ? ScanVerdict::clean : ScanVerdict::counted;
     }
 
-    // Counts the rule matches of a lane whose verdict is `counted`. Call it only if the policy
-    // stage will not see that lane.
+    // Counts the rule matches of a message whose verdict() is ScanVerdict::counted. Call it only if
+    // the policy stage, which also counts them, will not see that message.
     void count(unsigned lane, std::uint16_t port, const routing::WireHeader& message) noexcept {
         routing::count_matches(
             scanner_, set_.about_message(set_.at(direction_, port), message), results_[lane]);
     }
 
-    // Copies the lane's scan result, if there is one, to lane `copy` of the burst `copies`.
+    // Copies the scan result of frame `lane`, if there is one, to frame `copy` of the burst
+    // `copies`.
     void share(unsigned lane, Burst& copies, unsigned copy) const noexcept {
         if (scanned_.has(lane)) {
             copies.scanned[static_cast<std::size_t>(direction_)].set(copy);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Samples ids for a route cache that holds only some routes (routing/lookup/cache_admission.h), and
-// passes them from a worker to the control thread.
+// Samples the agent and capability ids in the traffic, and passes them from a worker to the control
+// thread. The control thread uses them to fill a route cache that is too small for all routes
+// (routing/lookup/cache_admission.h).
 //
 // In each period, a worker reports the ids of its first frames, and the first ids that missed the
 // cache. So light traffic is seen in full, and heavy traffic adds no further load on the control
@@ -23,15 +24,17 @@ class CacheSampler {
   public:
     static constexpr unsigned kFramesPerPeriod = 32;
 
-    // `period_ms` 0: takes no samples.
+    // If `period_ms` is 0, no samples are taken.
     CacheSampler(std::uint32_t period_ms, SpscRing<RouteUse>& ring) noexcept
         : period_ms_(period_ms), ring_(ring) {}
 
-    // Call it when the time has changed. At the end of a period it reports the resolver's misses.
+    // Call whenever `now_ms` has advanced. At the end of a sampling period, it reports the ids that
+    // `resolver` did not find in the route cache.
     void turn(routing::Resolver& resolver, std::uint32_t now_ms) noexcept;
 
-    // Reports the ids of each frame's sender, destination and selected provider. `lanes`: messages
-    // that the fast path has finished, or live ones after capability().
+    // Reports the ids of each frame's sender, destination and selected provider. `lanes`: the
+    // messages that the fast path has finished, or those still in Burst::live after the
+    // capability() stage.
     void sample(const Burst& burst, LaneMask lanes, const ForwardingState& forwarding) noexcept {
         if (frames_left_ != 0) [[unlikely]] {
             report_frames(burst, lanes, forwarding.ports[burst.ingress]);

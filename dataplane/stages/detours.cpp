@@ -14,8 +14,8 @@ using routing::Drop;
 
 namespace {
 
-// The equivalent of resolve() for a frame on a detour: chooses the path to the router that the
-// frame's detour label names.
+// Chooses the next hop for a frame that this router relays between two other routers (a detour). A
+// label in the frame names the destination router. Takes the place of resolve().
 Drop aim_at_router(Burst& burst,
                    unsigned lane,
                    const ForwardingState& forwarding,

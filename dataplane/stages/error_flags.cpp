@@ -29,9 +29,10 @@ bool is_registered(const FibEntry* entry) noexcept {
     return entry != nullptr && entry->kind != RouteKind::capability && !entry->has_left();
 }
 
-// For a message that found no provider: whether another router has a provider. A running provider
-// always counts, since its router may be back in service by now. Providers in other states count
-// only if their router is out of service.
+// For a message that found no available provider: whether a provider is registered at another
+// router that could not be used. A running provider always counts, since its router may have come
+// back into service after the selection. Providers in other states count only if their router is
+// out of service.
 bool has_provider_elsewhere(const routing::WireHeader& header,
                             const CapabilityTables& tables) noexcept {
     const FibEntry* const entry = entry_in(tables.fib, routing::capability_key(header.destination));
@@ -57,8 +58,8 @@ bool is_unreachable(const Burst& burst, unsigned lane, const CapabilityTables* t
         case Drop::not_here:
             return true;
         case Drop::unknown_agent:
-            // For a capability, this means that the selected provider's router just went out of
-            // service.
+            // For a message to a capability, unknown_agent means that the selected provider's
+            // router just went out of service.
             return burst.unchecked.has(lane) || burst.to_capability.has(lane) ||
                    (tables != nullptr && is_registered(entry_in(tables->fib, header.destination)));
         case Drop::no_provider:
@@ -92,8 +93,8 @@ std::uint16_t error_flags(const Burst& burst,
         return 0;
     }
     if (why == Drop::agent_stopped) {
-        // A router that is cut off cannot tell an agent that has moved away from an agent that has
-        // stopped.
+        // A router that is cut off from its cluster cannot tell an agent that has moved to another
+        // router from an agent that has stopped.
         const bool may_have_moved =
             forwarding.condition == routing::RouterCondition::cut_off || forwarding.missed_moves;
         return may_have_moved && forwarding.unsettled ? answer_flag::unsettled : 0;

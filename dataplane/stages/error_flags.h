@@ -11,8 +11,9 @@
 
 namespace posthaste::dataplane {
 
-// Returns the unreachable, unsettled and final flags for the error to a dropped lane; 0 unless the
-// frame is extended. `tables` may be null if no destination of the burst was looked up.
+// Returns the routing::answer_flag bits (unreachable, unsettled, final) for the error response to
+// the dropped frame at index `lane`; 0 if that frame lacks the `extended` flag. `tables` may be
+// null if no destination of the burst was looked up.
 [[nodiscard]] std::uint16_t error_flags(const Burst& burst,
                                         unsigned lane,
                                         const ForwardingState& forwarding,

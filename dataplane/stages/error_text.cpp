@@ -53,7 +53,8 @@ std::string_view limit_text(std::uint32_t bytes, std::array<char, kLimitTextMax>
 
 ErrorText::ErrorText(const Burst& burst, unsigned lane) noexcept {
     const routing::FrameView& view = burst.view[lane];
-    // TLV 5 holds the error code and a text. The error must not be larger than the dropped frame.
+    // The `error` TLV holds a one-byte code, then the text. The error frame must not be larger than
+    // the dropped frame.
     constexpr std::size_t kBefore = routing::kTlvHeadBytes + 1;
     const std::size_t room = std::min<std::size_t>(
         view.header_bytes + std::size_t{view.payload_bytes} - routing::kHeaderBytesMin,

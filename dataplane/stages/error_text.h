@@ -13,11 +13,12 @@ namespace posthaste::dataplane {
 
 class ErrorText {
   public:
-    // For a dropped lane that will be answered. The text is left out if the error would be longer
-    // than the frame was.
+    // Builds the error payload for the dropped frame at index `lane`. The text is left out if it
+    // would make the error frame longer than the dropped frame.
     ErrorText(const Burst& burst, unsigned lane) noexcept;
 
-    // TLVs with the text and, for too-large, the size limit. Empty if the error code is enough.
+    // TLVs with the text and, for Drop::too_large, the size limit. Empty if the error code is
+    // enough.
     [[nodiscard]] std::span<const std::uint8_t> tlvs() const noexcept {
         return std::span(bytes_).first(size_);
     }

@@ -39,17 +39,17 @@ bool asks_for_cookie(const Burst& burst, unsigned lane) noexcept {
 }
 
 // Whether a heartbeat was dropped because its session key is no longer valid (SessionKey::kLost).
-// The heartbeat came from the agent's own addresses, so the error goes where the ack would have
-// gone.
+// Such a heartbeat has passed the source address check, so an error response goes only to the
+// registered agent, as its ack would have.
 bool has_ended_key(const Burst& burst, unsigned lane, const routing::SessionKeys& keys) noexcept {
     return burst.reason[lane] == routing::Drop::bad_tag && burst.heartbeats.has(lane) &&
            keys.get(burst.src_route[lane]->agent_slot).rules_version == routing::SessionKey::kLost;
 }
 
-// Returns the wait in ms before a retry; nullopt: send no response. A slow router's schedule has
-// fewer retry times than a large herd of agents needs. The remaining agents get a random wait
-// between half and all of kWaitMaxMs, because a client without a response would retry four times
-// per second.
+// Returns how many ms a rejected agent should wait before it retries; nullopt: send no response. If
+// the router registers agents slowly, herd.schedule may run out of retry times. The remaining
+// agents get a random wait between half and all of kWaitMaxMs, because a client without a response
+// would retry four times per second.
 std::optional<std::uint32_t> take_retry_time(const Burst& burst,
                                              unsigned lane,
                                              const ForwardingState& forwarding,

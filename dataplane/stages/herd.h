@@ -2,8 +2,9 @@
 // Admission control for a thundering herd, when more agents register at once than the control
 // thread can serve.
 //
-// These responses do not count against the port's error rate. That limit is far too low for a herd,
-// and a client without a response retries every few hundred milliseconds.
+// Workers tell the rejected agents when to retry. These responses do not count against the port's
+// error rate limit. That limit is far too low for a herd, and a client without a response retries
+// every few hundred milliseconds.
 #pragma once
 
 #include "dataplane/burst/burst.h"
@@ -16,23 +17,26 @@
 
 namespace posthaste::dataplane {
 
-// The retry schedule of one port. All workers share it.
+// Assigns retry times to the agents whose registration was rejected on one port. All workers share
+// it.
 struct Herd {
     routing::RetrySchedule schedule;
-    routing::RetrySchedule overflow;  // limits the responses once `schedule` is full
+    routing::RetrySchedule overflow;  // rate-limits responses once `schedule` has no time left
     // When the last rejected agent may retry, in ms modulo 2^32. Workers write it, and the control
     // thread reads it.
     routing::Counter back_at_ms;
 };
 
-// Runs before punt(). Once the registration ring is half full and the port has used its reserved
-// slots, drops registrations that only ask for a cookie, as punt_full. The other half of the ring
-// is for registrations that have a cookie, so that handshakes in progress can finish.
+// Drops registrations that only ask for a cookie (the first step of the handshake), as punt_full.
+// It does so once the ring `registrations` is half full and the port has used the ring slots
+// reserved for it. The other half of the ring is for registrations that have a cookie, so that
+// handshakes in progress can finish. Runs before punt().
 void turn_away_newcomers(Burst& burst, const PuntRing& registrations) noexcept;
 
-// Runs before answer(), and sets `answered`. A register or deregister frame that found the ring
-// full is told when to retry. A heartbeat whose session key is no longer valid is told to register
-// again.
+// Turns two kinds of dropped frames into error responses, and adds them to Burst::answered. If a
+// register or deregister frame found the ring to the control thread full, its sender is told when
+// to retry. If a heartbeat's session key is no longer valid, its sender is told to register again.
+// Runs before answer().
 void answer_herd(Burst& burst,
                  const ForwardingState& forwarding,
                  const routing::SessionKeys& keys,

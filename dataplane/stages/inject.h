@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// inject: the frames that the control thread gives to a worker. Runs on the lcore.
+// inject: handles the frames that the control thread passes to a worker to be sent or processed
+// again. Runs on the lcore.
 #pragma once
 
 #include <cstdint>
@@ -12,14 +13,14 @@
 
 namespace posthaste::dataplane {
 
-// Queues a `transmit` frame in its port's backlog. False: the backlog was full, and the frame was
-// freed.
+// Queues an InjectKind::transmit frame in its port's transmit backlog. Returns false if the backlog
+// was full; the frame is then freed.
 bool transmit_injected(const Injected& item,
                        std::span<TxBacklog> tx,
                        WorkerCounters& counters) noexcept;
 
-// Builds a burst, in order, from the `items` in `left` that have the same ingress port as the
-// first, and removes them from `left`, which must not be empty.
+// `left` is a non-empty bit mask of the `items` that are not processed yet. Fills `burst`, in
+// order, with those that have the same ingress port as the first of them, and clears their bits.
 void take_resubmitted(Burst& burst,
                       std::span<const Injected> items,
                       LaneMask& left,

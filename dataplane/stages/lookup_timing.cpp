@@ -12,7 +12,8 @@ namespace posthaste::dataplane {
 
 namespace {
 
-// Reads the TSC between fences, or the CPU would read it while the lookup still waits for memory.
+// Reads the TSC between fences. Without them, the CPU could read it while the lookup being timed
+// still waits for memory.
 std::uint64_t ordered_tsc() noexcept {
     _mm_lfence();
     const std::uint64_t tsc = rte_rdtsc();

@@ -13,9 +13,10 @@
 
 namespace posthaste::dataplane {
 
-// Times the lookup of the destination of the burst's first frame. False: that frame is not a
-// message. Call it before the pipeline brings the id's hash table bucket into the CPU cache. One
-// call in 16 also times the steps that the id does not need, so that every step has samples.
+// Times the route lookup for the destination of the burst's first frame. Returns false if that
+// frame is not a message. Call it before the pipeline brings the id's hash table bucket into the
+// CPU cache. A lookup normally ends at the first table that has the id; one call in 16 also times
+// the later tables, so that each has samples.
 [[nodiscard]] bool time_lookup(const Burst& burst,
                                const PortView& port,
                                const routing::Fib& fib,

@@ -11,7 +11,8 @@ namespace posthaste::dataplane {
 
 namespace {
 
-// Returns the id of the router that the frame's proof must name; 0: the frame needs no proof.
+// Path tests and their replies carry a proof: a keyed hash that covers the tested router's id.
+// Returns the id that this frame's proof must cover; 0 if the frame needs no proof.
 std::uint64_t router_to_prove(const routing::WireHeader& header,
                               std::span<const std::uint8_t> payload,
                               const ForwardingState& forwarding) noexcept {
@@ -29,8 +30,9 @@ std::uint64_t router_to_prove(const routing::WireHeader& header,
                : 0;
 }
 
-// Checks the frame's proof or source address, and answers a proven path test. False: the frame must
-// be dropped.
+// Checks that a frame comes from a router of the cluster: by its keyed hash (proof) if it needs
+// one, otherwise by its source address. Replies to a path test with a valid proof. Returns false if
+// the frame must be dropped.
 bool admit_router(Burst& burst,
                   unsigned lane,
                   const ForwardingState& forwarding,

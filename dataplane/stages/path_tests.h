@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The stages for path tests. They run on the lcore without the control thread, so a test shows
-// whether workers receive and send.
+// The stages for path tests, the probes with which routers check their paths to each other. They
+// run on the lcore without the control thread, so a test shows whether workers receive and send.
 //
-// check_routers: on a fabric port, verifies the proofs in path tests and replies, answers the tests
-// that have a proof, and drops frames that do not come from a router. answer_path_tests: answers
-// the remaining path tests from other routers. note_path_replies: records the replies to this
-// router's own tests, before they are punted.
+// check_routers: on a fabric port, verifies the keyed hashes (proofs) in path tests and replies,
+// answers the tests that have a proof, and drops frames that do not come from a router.
+// answer_path_tests: answers the remaining path tests from other routers. note_path_replies:
+// records the replies to this router's own tests, before they go to the control thread.
 #pragma once
 
 #include <span>

@@ -17,7 +17,8 @@ struct SenderCaps {
         std::array<std::uint8_t, kBurstMax> cap{};  // valid for `lanes`
     };
 
-    // Returns the lanes whose priority is above their sender's cap. Trusts the source id.
+    // Returns the messages among `lanes` whose priority is above their sender's cap. Does not
+    // verify the source id.
     [[nodiscard]] Exceeded exceeded_by(
         LaneMask lanes,
         const std::array<const routing::WireHeader*, kBurstMax>& headers) const noexcept;

@@ -24,11 +24,11 @@ namespace posthaste::dataplane {
 struct alignas(16) Punted {
     rte_mbuf* frame = nullptr;
     std::uint16_t ingress = 0;  // port index
-    // For class `hold`: the next hop that must be resolved. kNoAdjacency: the frame waits until
-    // other routers say where its agent is.
+    // If `why` is PuntClass::hold: the next hop whose MAC address the frame waits for. With
+    // kNoAdjacency, it waits instead for other routers to say where an agent is registered.
     std::uint16_t adjacency = routing::kNoAdjacency;
     PuntClass why = PuntClass::neighbour;
-    std::uint8_t sender = 0;  // a hash of the source id or socket
+    std::uint8_t sender = 0;  // identifies the sender: a hash of the source agent id or socket
 };
 
 static_assert(sizeof(Punted) == 16);
@@ -59,8 +59,9 @@ class PuntRing {
         return true;
     }
 
-    // Producer only. Whether the sender (a Punted::sender hash) is over its quota in a nearly full
-    // ring. `places`: the number of ring slots that this kind of frame may fill.
+    // Producer only. Whether the ring is nearly full and `sender` (a Punted::sender hash) already
+    // has its quota of frames in it. `places`: the number of queued frames at which the ring counts
+    // as full for the frame's PuntClass.
     [[nodiscard]] bool has_used_its_share(std::uint8_t sender, unsigned places) const noexcept {
         return size() + capacity() / 16 >= std::min(places, capacity() - reserve_) &&
                pushed_by_[sender] - popped_by_[sender].read() >=
@@ -90,7 +91,7 @@ class PuntRing {
 
   private:
     static constexpr unsigned kReservePart = 8;
-    static constexpr std::size_t kPortsMax = 32;  // further ports have no part of the reserve
+    static constexpr std::size_t kPortsMax = 32;  // only this many ports get reserved ring slots
 
     SpscRing<Punted> ring_;
     unsigned reserve_;

@@ -31,8 +31,9 @@ bool has_router(const ProviderSet* set, std::uint16_t router) noexcept {
     return set != nullptr && std::ranges::binary_search(set->routers(), router);
 }
 
-// Returns the route to the recipient of a resubmitted copy; null if that recipient is no longer a
-// usable member of the set. `mark` is an agent slot, or a router number with kRouterRecipient set.
+// For a copy of a pub/sub frame that re-enters the pipeline: returns the route to its recipient, or
+// null if that recipient is no longer usable or no longer in `set`. `mark` identifies the
+// recipient: a local agent's slot index, or a router number with kRouterRecipient set.
 const FibEntry* route_of_mark(std::uint32_t mark,
                               const ProviderSet* set,
                               const CapabilityTables& tables,

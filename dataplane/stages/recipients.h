@@ -5,8 +5,8 @@
 // They are the running local subscribers (listeners) except the sender, and each router that has
 // running subscribers. A frame from another router goes to local subscribers only. If those exceed
 // ForwardingState::fan_out_max, their tenants share that number by max-min fairness. Subscribers
-// that have gone silent get any copies left within that limit, since no other agent can take their
-// copies.
+// whose heartbeats are missing also get copies while that limit allows, since no other agent can
+// receive a copy in their place.
 #pragma once
 
 #include <array>
@@ -24,7 +24,7 @@ class Recipients {
   public:
     struct Found {
         std::span<const routing::FibEntry* const> routes;  // valid until the next find()
-        bool is_partial = false;                           // a limit has excluded subscribers
+        bool is_partial = false;                           // a size limit left some subscribers out
     };
 
     [[nodiscard]] Found find(const Burst& burst,
@@ -32,15 +32,19 @@ class Recipients {
                              const CapabilityTables& tables) noexcept;
 
   private:
-    static constexpr unsigned kRowsMax = 65'536;        // providers read from one set
-    static constexpr unsigned kCandidatesMax = 16'384;  // local subscribers before share_out()
+    // Most local subscribers that are examined in one provider set.
+    static constexpr unsigned kRowsMax = 65'536;
+    // Most local subscribers that are collected before share_out() cuts them down to the fan-out
+    // limit.
+    static constexpr unsigned kCandidatesMax = 16'384;
     // Size of of_tenant_. Tenants whose numbers are equal modulo this count as one tenant.
     static constexpr unsigned kShares = 1'024;
 
     using Routes =
         std::array<const routing::FibEntry*, kCandidatesMax + routing::RouterMask::kRoutersMax>;
 
-    // Adds the running local subscribers. False: a limit has excluded some.
+    // Adds the running local subscribers to routes_. Returns false if some were left out because of
+    // the fan-out limit or kRowsMax.
     [[nodiscard]] bool add_local(const Burst& burst,
                                  unsigned lane,
                                  const routing::Listeners& listeners,
@@ -54,7 +58,8 @@ class Recipients {
 
     std::unique_ptr<Routes> routes_ = std::make_unique_for_overwrite<Routes>();
     unsigned count_ = 0;
-    std::array<std::uint16_t, kShares> of_tenant_{};  // candidates per tenant, if over the limit
+    // Subscribers collected per tenant. Used only if a frame has more than the fan-out limit.
+    std::array<std::uint16_t, kShares> of_tenant_{};
 };
 
 }  // namespace posthaste::dataplane

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Reports local subscribers that a publisher polls and that have sent no recent heartbeat. A busy
-// router checks an idle agent only if the agent is seen to receive frames, and random sampling
-// would miss the few polls.
+// Tells the control thread about local subscribers that a publisher polls for an ACK and that have
+// sent no recent heartbeat. A router with many agents checks whether an idle agent is alive only if
+// it sees frames go to that agent, and its random sampling of frames would miss the few polls.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,8 @@ namespace posthaste::dataplane {
 
 inline constexpr std::uint16_t kPollFlags = routing::flag::probe | routing::flag::part;
 
-// `lanes`: as for RouteSampler::sample(). Leaves half of the ring `uses` free for RouteSampler.
+// `lanes`: the frames that the fast path has finished, or those with a checked source after
+// capability(). Leaves half of the ring `uses` free for RouteSampler.
 inline void report_polled_subscribers(const Burst& burst,
                                       LaneMask lanes,
                                       const CapabilityTables& tables,

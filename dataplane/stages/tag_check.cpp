@@ -41,7 +41,8 @@ void check_tags(Burst& burst,
                 const routing::SessionKeys& keys,
                 routing::TagHash& hash) noexcept {
     const PortView& port = forwarding.ports[burst.ingress];
-    // A resubmitted frame was verified on arrival, and its lifetime field has changed since.
+    // A frame that re-enters the pipeline was verified on arrival. Its tag would no longer match,
+    // because its lifetime field has changed since.
     const bool all = port.wants_tags() && burst.origin == Origin::received;
     const LaneMask lanes = (all ? burst.live : burst.live & burst.heartbeats) - burst.verified;
     for (const unsigned lane : lanes) {

@@ -12,9 +12,9 @@ namespace posthaste::dataplane {
 
 enum class TagDemand : std::uint8_t { none, verify, refused };
 
-// Decides whether a tag is unnecessary, must be verified, or is missing or unusable. For a
-// heartbeat, or a message from a port that requires tags. `key` is the sender's. The TLVs must
-// follow `header` in memory.
+// Decides whether a frame's authentication tag is unnecessary (none), must be verified (verify), or
+// is missing or unusable (refused). The frame is a heartbeat, or a message from a port that
+// requires tags. `key` is the sender's session key. The TLVs must follow `header` in memory.
 [[nodiscard]] inline TagDemand tag_demand(const routing::WireHeader& header,
                                           const routing::SessionKey& key,
                                           bool port_wants_keys) noexcept {
@@ -33,8 +33,8 @@ enum class TagDemand : std::uint8_t { none, verify, refused };
     return usable && has_tag ? TagDemand::verify : TagDemand::refused;
 }
 
-// Whether the heartbeat at `message` comes from a different UDP port than its agent registered. The
-// agent gets no messages at the new port yet.
+// Whether the heartbeat at `message` comes from a different UDP port than its agent registered.
+// Messages for the agent still go to the registered port.
 [[nodiscard]] inline bool has_new_udp_port(const std::uint8_t* message,
                                            const routing::SessionKey& key) noexcept {
     namespace outer = routing::outer;

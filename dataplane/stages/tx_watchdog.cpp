@@ -14,8 +14,9 @@ namespace {
 // not that the queue was blocked.
 constexpr std::uint32_t kTickMsMax = 50;
 
-// Offers the backlog's frames to the driver one by one, and returns the number of frames dropped.
-// After two refusals in a row it offers only shorter frames, so a full ring costs few calls.
+// Offers the backlog's frames to the driver one by one. If the driver accepts a frame, earlier
+// frames that it still refuses are dropped. Returns the number dropped. After two refusals in a row
+// only shorter frames are offered, so a full ring costs few calls.
 std::uint32_t send_past_refused(TxBacklog& backlog,
                                 std::uint16_t ethdev,
                                 std::uint16_t queue,
@@ -48,7 +49,7 @@ std::uint32_t send_past_refused(TxBacklog& backlog,
         backlog.pop(std::exchange(skipped, 0) + 1);
         shortest = UINT32_MAX;
         if (dropped == 0) {
-            break;  // the ring was only full
+            break;  // no frame was at fault: the transmit ring had merely been full
         }
     }
     counters.tx_refused.add(dropped);

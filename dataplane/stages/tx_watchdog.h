@@ -26,7 +26,7 @@ class alignas(64) TxWatchdog {
               std::uint32_t now_ms) noexcept;
 
   private:
-    std::uint64_t transmitted_ = 0;  // the port's counter at the last tick
+    std::uint64_t transmitted_ = 0;  // PortCounters::transmitted at the last tick()
     std::uint32_t ticked_ms_ = 0;
     std::uint32_t blocked_ms_ = 0;
     // Time left during which every tick probes for frames that the driver refuses. After one

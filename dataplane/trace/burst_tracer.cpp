@@ -66,7 +66,7 @@ void BurstTracer::take(unsigned recording, LaneMask lanes) noexcept {
 }
 
 void BurstTracer::after(Stage stage) noexcept {
-    // A lane may be dropped after it was punted.
+    // Includes frames that an earlier stage punted to the control thread and this stage dropped.
     const LaneMask dropped = burst_.dropped - dropped_;
     entered_[static_cast<std::size_t>(stage)] = undecided_ | dropped;
     undecided_ = burst_.live | burst_.routed;
@@ -106,7 +106,8 @@ void BurstTracer::complete(FrameRecord& record, unsigned lane) const noexcept {
     }
     record.error_sent = burst_.answered.has(lane);
     if (record.error_sent) {
-        // The error frame has replaced the original, and has no IP options.
+        // The error frame has replaced the original in the mbuf. It has no IP options, so its
+        // message header follows the fixed-size IP and UDP headers.
         const routing::FrameView& view = burst_.view[lane];
         const auto& answer = *rte_pktmbuf_mtod_offset(
             burst_.frame[lane], const routing::WireHeader*, view.l3 + ip_udp_bytes(view.family));

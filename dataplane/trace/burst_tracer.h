@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// BurstTracer: follows one burst through the pipeline, and writes its frames into the recordings.
+// BurstTracer: follows one burst through the pipeline, and writes its frames into the active traces
+// and captures (recordings).
 //
-// It lives on the lcore's stack, and only while there are recordings. It reads the lane masks after
-// each stage, so stages know nothing of it. A frame is copied before the pipeline changes it. If a
-// recording takes dropped frames only, the frame is copied when it is dropped.
+// It lives on the lcore's stack, and only while there are recordings. It reads the burst's frame
+// masks after each stage, so stages know nothing of it. A frame is copied before the pipeline
+// changes it. If a recording takes dropped frames only, the frame is copied when it is dropped.
 #pragma once
 
 #include <array>
@@ -20,15 +21,16 @@ class BurstTracer final : public StageObserver {
     // Call it before the first stage. Sets Burst::traced.
     BurstTracer(Burst& burst, const ForwardingState& forwarding, unsigned worker) noexcept;
 
-    // False: no recording needs the verdicts of this burst.
+    // Whether a trace or capture needs to know what the stages do with a frame of this burst.
     [[nodiscard]] bool follows_stages() const noexcept { return followed_.any(); }
 
     void after(Stage stage) noexcept override;
-    // Call it after the pipeline, while sent frames are still in the backlogs.
+    // Completes and commits the records. Call it after the last stage, while the outgoing frames
+    // are still in the transmit backlogs.
     void finish() noexcept;
 
   private:
-    // The records that this burst has added to one recording, by lane.
+    // The frames of this burst that one trace or capture has recorded, and their records.
     struct Taken {
         LaneMask lanes;
         std::array<FrameRecord*, kBurstMax> record;
@@ -40,20 +42,22 @@ class BurstTracer final : public StageObserver {
     const Burst& burst_;
     const ForwardingState& forwarding_;
     const unsigned worker_;
-    LaneMask followed_;  // lanes that are recorded, or will be if they are dropped
+    LaneMask followed_;  // frames that are recorded, or will be if they are dropped
     LaneMask dropped_;   // Burst::dropped as of the previous stage
     LaneMask undecided_;
-    std::array<LaneMask, kStageCount> entered_;  // the lanes that entered each stage
+    std::array<LaneMask, kStageCount> entered_;  // the frames that entered each stage
     std::array<const routing::FibEntry*, kBurstMax> looked_up_;
     std::array<Taken, kRecordingsMax> taken_;
 };
 
-// Records the dropped and the sent copies of multicast frames. BurstTracer::finish() commits them.
+// Adds the dropped and the sent copies of pub/sub frames to the active traces and captures. The
+// reader sees them only after BurstTracer::finish().
 void record_copies(const Burst& copies,
                    const ForwardingState& forwarding,
                    unsigned worker) noexcept;
 
-// Records and commits a frame that is not part of a burst.
+// Adds a frame that is not part of a burst to each trace or capture whose filter it matches, and
+// makes it visible to the reader.
 void record_frame(const ForwardingState& forwarding,
                   unsigned writer,
                   const FrameSegments& frame,

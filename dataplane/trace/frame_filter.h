@@ -23,18 +23,19 @@ namespace posthaste::dataplane {
 [[nodiscard]] std::span<const std::uint8_t> header_tlvs(
     std::span<const std::uint8_t> message) noexcept;
 
-// A frame must meet all conditions.
+// A frame matches if it meets all conditions that are set.
 struct FrameFilter {
-    std::optional<routing::AgentId> agent{};       // source or destination
-    std::optional<routing::AgentId> capability{};  // destination
-    // The name of `capability`, zero-terminated. Frames to a provider's id carry it in a TLV.
+    std::optional<routing::AgentId> agent{};       // matches the source or destination id
+    std::optional<routing::AgentId> capability{};  // matches the destination id
+    // The name of `capability`, zero-terminated. It is needed to match frames addressed to a
+    // provider's agent id, which carry the capability's name in a TLV.
     std::array<char, routing::kCapabilityNameMax + 1> capability_name{};
     std::optional<std::uint16_t> port{};
     std::optional<routing::Drop> drop{};  // only dropped frames; Drop::none: for any reason
     // If `drop` is Drop::none: only the drop reasons that produce this error code.
     routing::ErrorCode error = routing::ErrorCode::none;
     bool flagged = false;    // only frames with the trace flag
-    bool path_tests = true;  // false: no path tests and path replies
+    bool path_tests = true;  // false: excludes path tests between routers, and their replies
 
     // Sets `capability` and `capability_name`. The name must be valid.
     void set_capability(std::string_view name) noexcept;

@@ -11,10 +11,10 @@ namespace posthaste::dataplane {
 
 enum class FrameVerdict : std::uint8_t {
     forwarded,
-    answered,  // a heartbeat or a path test
+    answered,  // the worker replied itself: a heartbeat or a path test
     punted,
     dropped,
-    sent,  // the record has the frame as it leaves, and `port` is the egress port
+    sent,  // not a verdict: a copy of an outgoing frame, with `port` as the egress port
 };
 
 // The parts of a Fib entry that a trace shows.
@@ -36,20 +36,20 @@ struct FrameRecord {
     routing::Drop reason = routing::Drop::none;
     PuntClass punt_class = PuntClass::count;
     std::uint32_t stages = 0;         // one bit for each Stage that the frame has entered
-    Stage last_stage = Stage::count;  // the stage that gave the verdict; count: none did
+    Stage last_stage = Stage::count;  // the stage that gave the verdict; Stage::count: none
     bool error_sent = false;
     bool error_suppressed = false;
     bool to_capability = false;
     bool multicast = false;
     bool from_flow_cache = false;
-    bool report_sent = false;  // a BasicReport replaced the error
-    // The error code that was sent. none: the default code for `reason`.
+    bool report_sent = false;  // the router sent an ACK (BasicReport) instead of an error
+    // The error code that was sent. ErrorCode::none: the default code for `reason`.
     routing::ErrorCode error = routing::ErrorCode::none;
     AccessNote access{};
     const void* policies = nullptr;  // the PolicySet of `policy_rule`; never dereferenced
     std::uint16_t policy_rule = 0;
-    std::optional<routing::RateVerdict> rate{};  // on a port with rate limits
-    RecordedRoute looked_up{};                   // destination route after `lookup`
+    std::optional<routing::RateVerdict> rate{};  // set only on a port with rate limits
+    RecordedRoute looked_up{};                   // destination route as of Stage::lookup
     RecordedRoute route{};                       // final destination route
 
     [[nodiscard]] bool has_entered(Stage stage) const noexcept {

@@ -26,7 +26,7 @@ FrameRecord* Recording::add(unsigned writer,
         return nullptr;
     }
     if (left_.fetch_sub(1, std::memory_order_relaxed) <= 0) {
-        return nullptr;  // another writer reached `count` first
+        return nullptr;  // another writer has just recorded the last frame allowed
     }
     const std::size_t slot = ring.added++ % options_.slots;
     FrameRecord& added = ring.records[slot] = record;

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Recording: the filter of one trace or capture, and the rings with its frames.
 //
-// The control thread makes it, publishes it in the ForwardingState, and reads it. Each writer has a
-// ring of its own: the workers by their id, then the control thread. A ring holds copies, never
-// mbufs. A writer does not wait: if its ring is full, the frame counts as lost.
+// The control thread creates it, publishes it in the ForwardingState, and reads it. Each writing
+// thread has a ring of its own: a worker's index is its id, and the control thread has the last
+// one. A ring holds copies, never mbufs. A writer does not wait: if its ring is full, the frame
+// counts as lost.
 #pragma once
 
 #include <atomic>
@@ -18,16 +19,16 @@
 
 namespace posthaste::dataplane {
 
-inline constexpr unsigned kRecordingsMax = 8;  // per ForwardingState
+inline constexpr unsigned kRecordingsMax = 8;  // most traces and captures active at once
 
 struct RecordingOptions {
     FrameFilter filter{};
     unsigned workers = 1;
-    std::int64_t count = INT64_MAX;  // frames to record, over all writers
+    std::int64_t count = INT64_MAX;  // frames to record, in total over all threads
     std::uint32_t frame_bytes = 0;   // most bytes copied from each frame
     std::uint32_t slots = 1'024;     // capacity of each ring, in frames
-    std::uint32_t rate = 0;          // frames per second and writer; 0: no limit
-    bool through_stages = false;     // the fast path leaves these frames to the stages
+    std::uint32_t rate = 0;          // most frames per second from each thread; 0: no limit
+    bool through_stages = false;     // recorded frames bypass the fast path
     bool sent = false;               // also records frames as they leave
 };
 
@@ -39,7 +40,7 @@ struct FrameSegments {
     [[nodiscard]] static FrameSegments of(const rte_mbuf& frame) noexcept;
 };
 
-// A frame in a ring; valid until pop().
+// A recorded frame as the reader sees it; valid until Recording::pop().
 struct RecordedFrame {
     const FrameRecord* record = nullptr;
     std::span<const std::uint8_t> bytes;
@@ -59,7 +60,7 @@ class Recording {
 
     [[nodiscard]] const RecordingOptions& options() const noexcept { return options_; }
 
-    // False once `count` frames have been recorded. Any thread.
+    // False once options().count frames have been recorded. Any thread may call it.
     [[nodiscard]] bool is_open() const noexcept {
         return left_.load(std::memory_order_relaxed) > 0;
     }
@@ -80,7 +81,8 @@ class Recording {
     // For the reader: returns the oldest committed frame of all rings.
     [[nodiscard]] std::optional<RecordedFrame> front() const noexcept;
     void pop(const RecordedFrame& frame) noexcept;
-    // Frames that matched, but found their ring full or exceeded the rate.
+    // Number of frames that matched the filter but were not recorded, because their ring was full
+    // or options().rate was exceeded.
     [[nodiscard]] std::uint64_t lost() const noexcept;
 
   private:
