@@ -15,17 +15,17 @@ struct arrival {
     uint32_t seq;
     bool is_part;
     uint64_t request;     /* reply parts only: message id of the request */
-    uint32_t incarnation; /* reply parts only: the provider's incarnation */
-    const char* name;     /* capability name; set once the message is admitted */
+    uint32_t incarnation; /* reply parts only: random id of the provider's running client */
+    const char* name;     /* capability name; set once the message is accepted for the inbox */
     struct job* job;      /* requests only; set once the request is accepted */
-    ph_message* message;  /* holds the data; NULL while they are still in the datagram */
+    ph_message* message;  /* the message's data; NULL while the data is still in the datagram */
 };
 
 /* Receiver-side state of one sequence: the ordered messages of one sender's conversation. */
 struct order {
     struct entry entry;
     struct link by_age, holding; /* nodes in arrivals.orders_by_age and arrivals.holding */
-    struct key key;              /* key.number is the sequence id (`run` on the wire) */
+    struct key key;              /* sender, conversation id and, as `number`, the sequence id */
     uint32_t next;               /* sequence number of the next message to deliver */
     struct link out_of_order;
     uint64_t heard_at;
@@ -34,7 +34,8 @@ struct order {
     struct link jobs; /* requests without a reply yet, in sequence order */
     bool has_one_way;
     uint32_t last_one_way; /* sequence number of the latest message that is not a request */
-    bool is_handed_over;   /* the conversation has moved; further messages are refused */
+    /* The conversation has moved to another provider, so its further messages are refused. */
+    bool is_handed_over;
 };
 
 static inline bool is_out_of_order(const struct arrival* arrival) {
@@ -49,15 +50,17 @@ struct transfer {
      * of the capability. */
     struct arrival first;
     unsigned count, received, highest, held;
-    unsigned attempt; /* attempt number in the message's first fragment */
+    unsigned attempt; /* which transmission of fragment 0 has arrived (attempt number) */
     unsigned unacked;
-    /* Bytes in each non-final fragment, and bytes of buffer for the message. 0 while only the last
-     * fragment has arrived, which reveals neither. */
+    /* Payload bytes in each fragment but the last, and the size of the reassembly buffer.
+     * `fragment_bytes` is 0 while only the last fragment has arrived, since that fragment does not
+     * reveal the size of the others. */
     size_t fragment_bytes, capacity;
     uint64_t begun_at, progress_at;
-    /* Flow control and retransmission requests for a basic sender. */
+    /* Flow control and retransmission requests, for a sender that is a basic client (its frames
+     * lack the flag EXTENDED). */
     unsigned granted;
-    unsigned gap; /* the first missing fragment that was not asked for yet */
+    unsigned gap; /* first missing fragment whose retransmission was not yet requested */
     uint64_t asked_at, wait;
     uint8_t bits[];
 };
@@ -69,12 +72,13 @@ struct seen {
     uint64_t since;
 };
 
-/* A message to a capability that a router has delivered to this provider. */
+/* A message to a capability, for which a router has chosen this agent as the provider. */
 struct chosen {
     struct key key;
     uint8_t priority;
-    /* Until this time, the ACK is repeated after a registration. Later, the sender asks all
-     * providers whether they have the message. */
+    /* Until this time, the message is ACKed again whenever this agent registers, in case the first
+     * ACK was lost. After this time, the sender asks all providers whether they have the
+     * message. */
     uint64_t until;
 };
 
@@ -92,9 +96,11 @@ struct arrivals {
     size_t next_bytes;
     size_t jobs_tidy_at;
     uint64_t out_of_order_tidy_at;
-    uint64_t check_at; /* no timeout is due before this time; excludes delayed ACKs */
-    struct link ack_pending, urgent, ack_pending_late; /* paths to which ACKs are owed */
-    uint64_t ack_at;                                   /* no ACK in `ack_pending` is due earlier */
+    uint64_t check_at; /* no receive timeout expires before then; ACKs have their own timers */
+    /* Peers (struct path) to which ACKs are owed: after a short delay, at once, and after up to
+     * ACK_LATE. */
+    struct link ack_pending, urgent, ack_pending_late;
+    uint64_t ack_at;      /* no ACK in `ack_pending` is due earlier */
     uint64_t ack_late_at; /* when all ACKs in `ack_pending_late` are sent */
     unsigned chosen_count;
     /* Ring of the latest messages to this agent's capabilities, which are ACKed again after a
@@ -105,4 +111,5 @@ struct arrivals {
 /* An incomplete message may be evicted after this long without a fragment. */
 enum { STALLED_MS = 2000 };
 
-enum { GIVE_UP_MS = 30000 }; /* Incomplete and out-of-order messages are dropped after this long */
+/* An incomplete or out-of-order message is dropped after waiting this long. */
+enum { GIVE_UP_MS = 30000 };

@@ -11,16 +11,19 @@
 
 enum { OUTPUT_SLICE = 65000 }; /* bytes; the size limit of a GSO batch */
 
-/* Outgoing datagrams, stored back to back until the host sends them. */
+/* Outgoing datagrams, stored back to back until the host (the code that owns the socket) sends
+ * them. */
 struct output {
     uint8_t* bytes;
     size_t used, size, taken;
-    bool blocked;         /* the socket is full, so retransmissions would only queue up */
-    bool pads;            /* pad message batches to equal length, so that GSO can combine them */
-    bool offers_sharing;  /* the host can receive shared datagrams, which hold several frames */
-    bool accepts_padding; /* the link to the router has spare capacity */
-    /* Host callback that sends the datagrams before they exceed OUTPUT_SLICE, while they are in the
-     * CPU cache. The receiver then reads them while the next ones are written. May be NULL. */
+    bool blocked;        /* the socket is full, so retransmissions would only queue up */
+    bool pads;           /* pad message batches to equal length, so that GSO can combine them */
+    bool offers_sharing; /* the host can receive shared datagrams, which hold several frames */
+    /* The link has spare capacity, so the router may pad datagrams to this agent. */
+    bool accepts_padding;
+    /* Callback that sends the buffered datagrams before their total size exceeds OUTPUT_SLICE,
+     * while they are still in the CPU cache. The receiver can then read them while this agent
+     * writes the next ones. May be NULL. */
     void (*drain)(void* context);
     void* context;
 };
@@ -33,12 +36,19 @@ struct ending {
 
     enum closing_wait wait;
     uint64_t begun_at, deadline;
-    uint64_t progress, progress_at; /* last seen value of deliveries.progress, and its time */
-    uint64_t lingers_until;         /* see linger_for_ordered() */
-    uint64_t pings_until; /* end of the wait for ACKs of closing pings; 0 if none was sent yet */
+    /* The last seen value of the ACK counter deliveries.progress, and when it was seen to
+     * change. */
+    uint64_t progress, progress_at;
+    /* Closing is delayed until this time, so that a conversation's next message that is still in
+     * flight gets a refusal. 0 until linger_for_ordered() sets it. */
+    uint64_t lingers_until;
+    /* A draining provider pings its callers before it exits, and waits for their ACKs until this
+     * time. 0 before the first ping. */
+    uint64_t pings_until;
 };
 
-/* Backpressure: beyond these limits, or ALL_UNACKED_BYTES_MAX, the application waits to send. */
+/* Backpressure: the application must wait before it sends more while one of these limits, or
+ * ALL_UNACKED_BYTES_MAX, is exceeded. */
 struct send_limits {
     size_t destination_bytes;
     size_t receipts;
@@ -57,12 +67,14 @@ struct ph_core {
     struct feeds feeds;
     struct subscriptions subscriptions;
     struct query* queries;
-    struct link searches; /* searches that wait for a provider query */
+    /* Searches (struct search) that wait to start their query for providers. */
+    struct link searches;
     bool searches_changed;
     struct table streams;
     struct link stream_list;
     struct event_list events; /* events for the application, such as replies and state changes */
-    struct event_detail last_failure; /* see ph_core_last_provider() */
+    /* Details of the latest failed call, for ph_core_last_provider(). */
+    struct event_detail last_failure;
     struct quotas quotas;
     struct callers callers;
     struct inbox inbox;
@@ -80,14 +92,16 @@ struct ph_core {
     const struct frame* router_error; /* the error frame being processed, or NULL */
     ph_id conversation_secret;
     ph_datagram_receiver receiver;
-    /* Current time. Each function that the host calls sets this field, unless the function only
-     * passes its `now` argument on. */
+    /* Current time in microseconds. Each entry point of the core stores its `now` argument here,
+     * unless it only passes that argument on. */
     uint64_t now;
     uint64_t served_at; /* time of the last incoming datagram or ph_core_due() */
     uint64_t seed;      /* random seed for hash tables */
     uint32_t incarnation;
-    uint64_t coming_ticket; /* the next result of next_ticket() */
-    uint64_t own; /* default conversation id for messages to agents, so batch records need no ids */
+    uint64_t coming_ticket; /* the next ticket, an id that matches a call with its result event */
+    /* Default conversation id of messages to an agent's id. Since they all share it, the messages
+     * in a batch need not carry ids of their own. */
+    uint64_t own;
     uint64_t random_key[2], random_count;
     bool has_random_key;
     ph_error failure;
@@ -95,7 +109,7 @@ struct ph_core {
      * agent's load is computed from the inbox. */
     bool for_binding;
     bool closing; /* shutting down: accepts only replies */
-    bool leaving; /* like `closing`, but the application may still send */
+    bool leaving; /* accepts only replies, like `closing`, but the application may still send */
     bool ended;   /* the agent sends no more messages */
 };
 

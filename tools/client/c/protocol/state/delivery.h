@@ -18,15 +18,17 @@ enum ONE_BYTE role {
     ROLE_REQUEST,
     ROLE_REPLY,
     ROLE_REPLY_PART,
-    ROLE_DISCOVERY_PROBE, /* finds a message's receiver, and whether it is an extended client */
-    ROLE_STATUS_PROBE,    /* asks a provider whether it has received a message */
-    ROLE_CONTROL_PROBE,   /* a ping or a cancellation */
+    /* Precedes a message, to find out who its receiver will be and whether that receiver is an
+     * extended client (one that implements the full agent protocol). */
+    ROLE_DISCOVERY_PROBE,
+    ROLE_STATUS_PROBE,  /* asks a provider whether it has received a message */
+    ROLE_CONTROL_PROBE, /* a ping or a cancellation */
 };
 
 /* Change the state only with delivery_set_state(). may_become() lists the valid transitions. */
 enum ONE_BYTE delivery_state {
-    /* Waits for earlier messages, the first message of its batch group, a discovery probe, or a
-     * provider with free capacity. */
+    /* Not sent yet. Waits for earlier messages of its conversation, for a message or probe that
+     * selects its provider, or for a provider with free capacity. */
     WAITING,
     SENDING,        /* has frames queued or in flight */
     BACKING_OFF,    /* refused; re-enters the send window when the retry timer fires */
@@ -51,16 +53,20 @@ struct route {
      * not get through, the message is sent anyway. */
     enum ONE_BYTE { PROBE_REQUIRED, PROBE_OPTIONAL } need;
 
-    bool overdue;       /* no ACK within the RTO; counted in path->outage.overdue */
-    bool has_slot_mark; /* the frames carry the FREE_SLOT bit */
+    bool overdue; /* no ACK within the RTO; counted in path->outage.overdue */
+    /* Frames have the FREE_SLOT bit: a request uses, or a reply announces, a provider's idle
+     * handler. */
+    bool has_slot_mark;
     /* Nodes in path->deliveries, and in path->ready or path->retained. */
     struct link in_path, ready;
     struct delivery* probe; /* links a waiting message and its discovery probe, both ways */
-    /* The agent that errors name once the delivery has left that agent's path; nil if unknown. */
+    /* The previous receiver, which is named in an error for the application if the delivery no
+     * longer has a receiver. The nil id if unknown. */
     ph_id last_receiver;
 };
 
-/* A router policy can redirect a message to another capability. Any agent may then ACK it. */
+/* State of a message that a router policy has redirected to another capability. An agent other than
+ * the expected receiver may then ACK the message. */
 struct redirect {
     enum ONE_BYTE { NOT_REDIRECTED, TARGET_UNKNOWN, TARGET_KNOWN } state;
 
@@ -71,34 +77,40 @@ struct redirect {
 
 /* The position of a delivery in its sequence (the ordered messages of one conversation). */
 struct place {
-    enum ONE_BYTE { UNNUMBERED, NUMBERED /* in sequence->open */ } state;
+    /* NUMBERED: the delivery has its sequence number `seq`, and is in the list sequence->open. */
+    enum ONE_BYTE { UNNUMBERED, NUMBERED } state;
 
     uint32_t seq;
     /* Nodes in one of the sequence's lists (waiting, open or accepted), and in sequence->parked. */
     struct link link, parked;
-    struct sequence* left; /* sequence whose `departed` is this request, or NULL */
+    /* While this request moves away from an unresponsive provider: the sequence that it has left,
+     * whose field `departed` points back to it. Otherwise NULL. */
+    struct sequence* left;
 };
 
-/* The role of a delivery in a batch group. The group's first message (the lead) is sent alone and
- * selects the provider; the other messages follow in batches. */
+/* The role of a delivery in a batch group: consecutive messages to a capability that all go to one
+ * provider. The first message (the lead) is sent alone, so that a router selects the provider; the
+ * other messages follow in batches. */
 struct batching {
     enum ONE_BYTE {
         UNBATCHED,
         BATCHED,      /* a batch to a capability, or a piece split from one */
         LEAD,         /* sent alone to select a provider and learn whether it accepts batches */
-        OVERDUE_LEAD, /* a lead whose ACK is late; no new batch starts until it ends */
+        OVERDUE_LEAD, /* a LEAD whose ACK is late; no new batch starts until it completes */
     } state;
 
-    struct delivery* partner; /* links a lead and the batch that follows it, both ways */
-    struct link leading;      /* node in deliveries.leads while this lead has followers */
+    struct delivery* partner; /* links the first message (lead) and the next batch, both ways */
+    struct link leading; /* node in deliveries.leads while batches wait for this message's ACK */
 };
 
-/* The combined results of all searches for the provider that has one message. See
- * deliveries/suspects.c. */
+/* When a message's ACK is missing, the sender searches for the provider that has the message. This
+ * struct combines the results of all searches for one message. See deliveries/suspects.c. */
 struct search_history {
-    uint64_t first_at;  /* send time of the first copy that the searches look for */
-    bool surveyed;      /* status probes (a survey) were sent to providers before a search */
-    struct link survey; /* status probes of that survey, linked by search.link */
+    uint64_t first_at; /* when the message that is searched for was first transmitted */
+    /* Before any search began, the known providers were already sent status probes, which ask
+     * whether they have the message. This is called a survey, and happens only once. */
+    bool surveyed;
+    struct link survey; /* the survey's status probes, linked by their search.link */
     ph_id* cleared;     /* providers that do not have the message, sorted */
     size_t cleared_count;
 };
@@ -112,15 +124,22 @@ struct searching {
         SEARCHED_AFTER_SILENCE,
     } state;
 
-    enum ONE_BYTE { ASK_UNAVAILABLE, ASK_ALL } scope; /* which providers a search asks */
+    /* Whether a search asks all providers if they have the message, or only the unavailable
+     * ones. */
+    enum ONE_BYTE { ASK_UNAVAILABLE, ASK_ALL } scope;
 
-    bool unobserved;       /* this process stalled before it could list the providers */
-    uint32_t gone_counted; /* search.gone of the search that most recently cost a retry, or 0 */
+    /* The providers were not listed soon after the message was sent, because this process stalled
+     * or the list was too long. A provider may thus have received the message and left
+     * unnoticed. */
+    bool unobserved;
+    /* Digest of the dead providers (search.gone) for which `retries_left` was last decremented, so
+     * that finding them again costs no further retry. 0 if none. */
+    uint32_t gone_counted;
     /* When the message was last moved away from a provider that had ACKed it, or 0. */
     uint64_t retried_at;
     struct search_history* search_history;
     struct search* running; /* status probes only: the search that sent the probe */
-    struct link link;       /* status probes only: node in running->probes or in a survey */
+    struct link link; /* status probes only: node in running->probes or search_history.survey */
 };
 
 /* Transmission state of one frame of a delivery. */
@@ -139,11 +158,14 @@ struct fragment {
 struct fragments {
     enum ONE_BYTE { FIRST_NOT_DUE, FIRST_DUE /* retransmit the first fragment */ } first;
 
-    enum ONE_BYTE { SEND_ALL, SEND_FIRST_ONLY /* until an ACK arrives */ } mode;
+    /* SEND_FIRST_ONLY: only the first fragment is sent until an ACK arrives. */
+    enum ONE_BYTE { SEND_ALL, SEND_FIRST_ONLY } mode;
 
-    bool resent; /* a fragment other than the first was resent, so a router error may refer to it */
+    /* A fragment other than the first was retransmitted, so a router error may refer to that
+     * fragment instead of the first. */
+    bool resent;
     bool disabled_jumbo;   /* a missing ACK for this message disabled jumbo datagrams on the path */
-    size_t payload_bytes;  /* includes the headers, if they are sent */
+    size_t payload_bytes;  /* the message's data, plus its application headers if they are sent */
     unsigned count, bytes; /* number of fragments, and the length of all but the last */
     uint64_t fragmented_at;
     unsigned sent;  /* fragments sent at least once */
@@ -151,9 +173,11 @@ struct fragments {
     unsigned in_flight;
     unsigned settled; /* leading bytes of `arrived` that have all bits set */
     struct fragment* each;
-    struct fragment only; /* storage for a message with a single fragment */
-    uint8_t* arrived;     /* bitmap of ACKed fragments, stored behind `each`; NULL with `only` */
-    struct link lost;     /* fragments to retransmit; the first one uses FIRST_DUE instead */
+    struct fragment only; /* `each` points here if the message has just one fragment */
+    /* Bitmap of ACKed fragments, allocated after the array `each`. NULL if the message has just one
+     * fragment. */
+    uint8_t* arrived;
+    struct link lost; /* fragments to retransmit; fragment 0 is flagged with FIRST_DUE instead */
 };
 
 /* Tracks each transmission (copy) of a message's first frame, to tell whether the message may have
@@ -161,27 +185,34 @@ struct fragments {
 struct copies {
     enum ONE_BYTE { PARTLY_SENT, WHOLLY_SENT } extent;
 
-    bool named;           /* some copy carried the capability's name */
+    bool named;           /* some transmission carried the capability's name, not only its id */
     bool limited;         /* a rate limit has refused a frame */
     bool maybe_elsewhere; /* a previous receiver may have got the message */
-    unsigned attempt;     /* attempt number of the latest copy */
-    /* One bit per attempt that nobody has refused; bit 0 stands for older attempts. */
+    unsigned attempt;     /* number of the first frame's latest transmission, counted from 1 */
+    /* Transmissions of the first frame that may have arrived: bit n is set while nobody has refused
+     * attempt n. Bit 0 stands for older attempts, such as those whose number was reused. */
     unsigned open;
-    /* Send time and frame number of the first copy; set anew once all copies were refused. */
+    /* Send time and frame number of the first transmission. If all transmissions so far were
+     * refused, the next one counts as the first. */
     uint64_t first_at, first_number;
 };
 
 /* Retry timer of a delivery in the state BACKING_OFF or RETRANSMITTING. */
 struct retry {
     uint64_t wait, at;
-    uint8_t refusal;  /* the latest refusal (a ph_error) since the last ACK that showed progress */
-    unsigned bounces; /* times that the message went back to its capability undelivered */
+    /* Why the message was last refused, as a ph_error. An ACK for the message clears it. */
+    uint8_t refusal;
+    /* How often the message was readdressed to its capability because the selected provider refused
+     * it or was unreachable. */
+    unsigned bounces;
 };
 
 struct delivery {
     struct entry by_ids;
     struct entry by_ticket; /* requests only: entry in deliveries.by_ticket */
-    struct link unindexed;  /* node in deliveries.unindexed until a request enters both tables */
+    /* Node in deliveries.unindexed, the requests that are not yet in the tables `by_ids` and
+     * `by_ticket`. */
+    struct link unindexed;
     struct link in_core; /* node in deliveries.open, then in deliveries.ended until it is freed */
     struct link picked;  /* node in a temporary list, to iterate while the other lists change */
     struct timer timer;
@@ -190,7 +221,7 @@ struct delivery {
     enum role role;
     uint8_t performative;
     uint8_t priority;
-    bool is_standalone; /* a request without a named conversation */
+    bool is_standalone; /* a request for which the application has specified no conversation */
     bool has_left_silent_provider;
     uint16_t flags;
     unsigned records; /* number of messages, if this is a batch */
@@ -199,9 +230,11 @@ struct delivery {
     uint64_t conversation, number;
     ph_repeat retry_policy;
     unsigned retries_left; /* how many more providers the request may be retried at */
-    /* Incarnation of the provider that gave the request back without starting it; 0 if none. */
+    /* Incarnation (random id of the running client) of the provider that gave the request back
+     * without starting it; 0 if none. */
     uint32_t returned_by;
-    ph_error timeout_error; /* error at the deadline if the message certainly has not arrived */
+    /* The error to report if the deadline passes and the message has certainly not arrived. */
+    ph_error timeout_error;
     uint64_t deadline;
     uint64_t idle_timeout; /* each ACK moves the deadline this far ahead; 0 for a fixed deadline */
 
@@ -257,8 +290,8 @@ static inline bool is_probe(const struct delivery* delivery) {
     return delivery->role >= ROLE_DISCOVERY_PROBE;
 }
 
-/* Whether the message may be retried at another provider although an earlier provider may have
- * started it. */
+/* Whether the retry limit allows another provider to get the message, even if an earlier provider
+ * may have started it. Only requests have such a limit. */
 static inline bool has_retries(const struct delivery* delivery) {
     return delivery->role != ROLE_REQUEST || delivery->retries_left != 0;
 }
@@ -268,7 +301,8 @@ static inline void count_retry(struct delivery* delivery) {
     delivery->search.gone_counted = 0;
 }
 
-/* Bytes of memory charged for a reply or part, including its fragments and its job. */
+/* Bytes of memory that a reply, or a part of a streamed reply, counts against the quota. Includes
+ * the bookkeeping for its fragments and for its request (struct job). */
 static inline size_t reply_weight(size_t payload_bytes) {
     return payload_bytes + payload_bytes / 16 + sizeof(struct delivery) + sizeof(struct job);
 }
@@ -313,7 +347,7 @@ static inline bool is_wholly_sent(const struct delivery* delivery) {
     return delivery->copies.extent == WHOLLY_SENT;
 }
 
-/* Whether one known agent ACKs the frames, so that a missing ACK means a loss. */
+/* Whether the frames go to one known agent, so that a missing ACK means that a frame was lost. */
 static inline bool is_bound(const struct delivery* delivery) {
     return is_redirected(delivery) ? delivery->redirect.state == TARGET_KNOWN : is_direct(delivery);
 }
@@ -325,7 +359,8 @@ static inline bool is_taken_by_another(const struct delivery* request, const ph_
            !same_id(&request->path->id, agent);
 }
 
-/* Whether a copy may have reached the application at the current destination. */
+/* Whether any transmission of the message may have reached the application at the current
+ * destination. */
 static inline bool may_have_arrived(const struct delivery* delivery) {
     return is_wholly_sent(delivery) && delivery->copies.open != 0;
 }
@@ -348,8 +383,8 @@ static inline unsigned strategy_of(const struct delivery* request) {
     return (unsigned)(request->to.addressing >> 4) % STRATEGIES;
 }
 
-/* The request's pool. NULL if no provider has accepted a request with this capability and
- * strategy. */
+/* The state that requests with this capability and load-balancing strategy share, to find a
+ * provider with an idle handler. NULL until a provider has accepted such a request. */
 static inline struct pool* pool_of(const struct delivery* request) {
     return request->origin->pools[strategy_of(request)];
 }
@@ -393,7 +428,8 @@ static inline const ph_id* receiver_of(const struct delivery* delivery) {
     return is_direct(delivery) && delivery->path != NULL ? &delivery->path->id : NULL;
 }
 
-/* The agent that an error names. Nil if routers choose the receiver and none has responded. */
+/* The agent to name in an error for the application. The nil id if routers choose the receiver and
+ * no receiver has responded. */
 static inline ph_id last_receiver_of(const struct delivery* delivery) {
     const ph_id* const receiver = receiver_of(delivery);
     if (receiver != NULL) {
@@ -402,7 +438,8 @@ static inline ph_id last_receiver_of(const struct delivery* delivery) {
     return is_for_any(delivery) ? delivery->route.last_receiver : delivery->to.id;
 }
 
-/* Sender-side order of the acknowledged messages of one conversation with one destination. */
+/* Sender-side state that keeps in order the messages of one conversation with one destination. Only
+ * messages that ask for an ACK are ordered. */
 struct sequence {
     struct entry entry;
     struct link by_age;
@@ -411,19 +448,21 @@ struct sequence {
     size_t users; /* deliveries that refer to this sequence */
     bool direct;  /* `receiver` is known: a provider has sent an ACK, or `to` is an agent */
     ph_id receiver;
-    bool basic; /* the provider is a basic client: no ordering, and no messages to its id */
+    /* The provider is a basic client (its frames lack the flag EXTENDED). Messages to it are not
+     * ordered, and are addressed to the capability instead of its id. */
+    bool basic;
     uint32_t run, next_seq;
     struct link waiting, open, accepted;
-    /* A request that is moving away from a silent provider, or NULL. Later messages of the
+    /* A request that is moving away from an unresponsive provider, or NULL. Later messages of the
      * conversation wait until another provider has this request. */
     struct delivery* departed;
-    /* Open deliveries that the receiver has refused for lack of buffer space. For each message that
-     * arrives there, two of them are resent. */
+    /* Deliveries that the receiver has refused for lack of buffer space. Whenever another message
+     * of the sequence arrives at the receiver, two of them are resent. */
     struct link parked;
     uint64_t heard_at;
 };
 
-/* The oldest open delivery of the sequence, or NULL. */
+/* The sequence's oldest delivery that has a sequence number and has not completed, or NULL. */
 static inline struct delivery* first_open(const struct sequence* sequence) {
     return list_is_empty(&sequence->open)
                ? NULL
@@ -448,16 +487,22 @@ struct search {
     struct link link; /* node in core->searches, query->searches or paced_probes.searches */
     struct delivery* delivery;
     bool has_candidate;
-    uint32_t gone; /* a digest of the dead providers that may have begun the message; 0: none */
+    /* Digest of the ids of dead providers that may have started to process the message; 0 if
+     * none. */
+    uint32_t gone;
     ph_id candidate;
     uint64_t started_at;
     /* Flags of the query that lists the providers. If 0, the search does not ask the providers
      * whether they have the message, and only chooses another provider. */
     uint8_t flags;
 
-    enum { NO_RECHECK, RECHECK_DUE, RECHECK_STARTED } recheck; /* second provider query */
+    /* Whether the providers are listed again after all have responded, to find any that were too
+     * new for the first list. */
+    enum { NO_RECHECK, RECHECK_DUE, RECHECK_STARTED } recheck;
 
-    /* Whether the query asks only for the few providers that routers may have chosen. */
+    /* Which providers the query lists. NARROW: only the few that routers may have chosen for the
+     * message. WIDE: no such restriction. NARROW_IF_LONG: like WIDE, but may change to NARROW if
+     * the list exceeds one page. */
     enum { NARROW_IF_LONG, NARROW, WIDE } narrowing;
 
     struct link probes;
@@ -465,11 +510,13 @@ struct search {
     size_t unasked_count;
 };
 
-/* The probes of all searches with long provider lists share one window. */
+/* Limits the status probes in flight. All searches that must ask many providers whether they have a
+ * message share this limit. */
 struct paced_probes {
     struct link searches;
     unsigned open; /* probes without a response */
-    /* When `open` is reset to 0, so that silent providers cannot fill the window. */
+    /* At this time `open` is reset to 0, so that providers that never respond cannot block further
+     * probes. */
     uint64_t expires_at;
 };
 
@@ -478,35 +525,40 @@ struct deliveries {
     struct table by_ids, by_ticket, paths, sequences;
     struct link open, ended, paths_by_age, sequences_by_age;
     struct link unindexed;
-    struct link scheduled;     /* paths that deliveries_due() will serve */
+    struct link scheduled;     /* paths with pending work for the next deliveries_due() */
     struct link batch_pending; /* paths with an unsent batch */
-    struct link batch_groups;  /* batch groups that still take messages */
-    /* First messages of batch groups with batches waiting behind them, linked by
-     * batching.leading. */
+    struct link batch_groups;  /* groups of batched messages to a capability that can still grow */
+    /* Messages that were sent alone to select a provider, while batches for that provider wait for
+     * their ACK. Linked by batching.leading. */
     struct link leads;
     uint64_t leads_check_at;
     struct timers timers;
-    uint64_t due_at;        /* earliest timer, as of the last deliveries_due() */
-    uint64_t stalled_until; /* see has_stalled() */
-    uint64_t paused_until;  /* end of the rate-limit pause (throttle.c); 0 if there never was one */
-    /* Until this time, no new reply enters the state RETAINED; see retained_replies.c. */
+    uint64_t due_at; /* earliest timer, as of the last deliveries_due() */
+    /* Until this time, the process counts as having just stalled (a timer ran over STALL_MS
+     * late). */
+    uint64_t stalled_until;
+    /* Sending pauses until this time after a rate-limit error (throttle.c); 0 if it never has. */
+    uint64_t paused_until;
+    /* Until this time, new replies are retransmitted normally, instead of being sent once and kept
+     * in the state RETAINED; see retained_replies.c. */
     uint64_t retains_no_reply_until;
     unsigned datagram_max;   /* datagram size limit in bytes, from the option `mtu` */
     unsigned datagram_bytes; /* longest datagram that this host can send to the router now */
-    /* Minimum RTO with few frames in flight while the host is busy; else 0. */
+    /* Lower bound of the RTO while this machine is short of CPU time; otherwise 0. Applies to paths
+     * with few frames in flight. */
     uint64_t busy_timeout;
-    unsigned burst_frames; /* long frames that a socket buffer holds; 0 if unknown */
+    unsigned burst_frames; /* full-size frames that fit in a socket buffer; 0 if unknown */
     uint64_t timeouts;     /* count of RTO expiries on all paths */
-    unsigned new_losses;   /* frames lost in either direction since the host last reset this */
+    unsigned new_losses;   /* frames lost in either direction since update_padding() reset this */
     uint64_t sized_at;     /* when a retransmission last started a round of path MTU probes */
     unsigned round;        /* number of the latest round of path MTU probes */
     struct recent recent[RECENT];
     size_t recent_count;
     size_t bytes;         /* total size of the messages that have not arrived, excluding probes */
     size_t batched_bytes; /* size of the acknowledged messages that wait in unsent batches */
-    size_t own_bytes;     /* `bytes` without replies */
-    /* A send limit that was reached has room again. The host wakes blocked senders and clears this
-     * flag. */
+    size_t own_bytes;     /* like `bytes`, but not counting replies */
+    /* Set when the unACKed data has fallen far enough below a send limit. The host (the I/O layer)
+     * then wakes blocked senders and clears this flag. */
     bool has_room;
     uint64_t progress;   /* counter that grows when messages or fragments are ACKed */
     size_t lost;         /* messages lost since the last ph_core_failure() */
@@ -520,16 +572,20 @@ struct deliveries {
 };
 
 enum {
-    /* Limit per destination. At the limit, ph_send() waits until the unACKed bytes have fallen to
-     * half. */
+    /* Limit on the unACKed bytes per destination. At the limit, ph_send() waits until they have
+     * fallen to half. */
     UNACKED_BYTES_MAX = 4 << 20,
-    ALL_UNACKED_BYTES_MAX = 64 << 20, /* for all destinations together */
+    ALL_UNACKED_BYTES_MAX = 64 << 20, /* limit on the unACKed bytes of all destinations */
     IDLE_TIMEOUT_MS = 30000, /* a message without a deadline fails after this long without an ACK */
-    IF_SILENT_MS = 2000, /* silence after which a PH_IF_SILENT request goes to another provider */
-    ONCE_MS = 3000,      /* timeout of a batch group of unacknowledged messages */
+    /* A request with the retry policy PH_IF_SILENT goes to another provider once its provider has
+     * not responded for this long. */
+    IF_SILENT_MS = 2000,
+    /* Timeout for batching messages to a capability when the application has asked for no ACKs. */
+    ONCE_MS = 3000,
 };
 
-/* Sets the deadline. A `timeout` of 0 selects the idle timeout, which each ACK restarts. */
+/* Sets the message's deadline to `timeout` microseconds from now. If `timeout` is 0, the deadline
+ * is IDLE_TIMEOUT_MS ahead instead, and each ACK renews it. */
 static inline void set_timeout(struct delivery* message, uint64_t timeout, uint64_t now) {
     message->idle_timeout = timeout == 0 ? IDLE_TIMEOUT_MS * MS : 0;
     message->deadline = add_saturating(now, timeout == 0 ? message->idle_timeout : timeout);

@@ -11,11 +11,14 @@ struct key {
 };
 
 /* Extra event kinds for language bindings. The message of such an event carries a text. */
-#define EVENT_NOTICE ((ph_event_kind)(PH_PARTS + 1)) /* a text as for ph_identity.notify */
-#define EVENT_MISSED ((ph_event_kind)(PH_PARTS + 2)) /* pub/sub loss; ticket = message count */
-/* A watched job may send reply parts again, or is cancelled. */
+/* A diagnostic text, like those passed to the callback ph_identity.notify. */
+#define EVENT_NOTICE ((ph_event_kind)(PH_PARTS + 1))
+/* Pub/sub messages were missed. The event's `ticket` holds their number. */
+#define EVENT_MISSED ((ph_event_kind)(PH_PARTS + 2))
+/* A request whose handler waits (job.watched) can take more reply parts, or was cancelled. */
 #define EVENT_JOB ((ph_event_kind)(PH_PARTS + 3))
-#define EVENT_ROOM ((ph_event_kind)(PH_PARTS + 4)) /* there may be room to send again */
+/* Backpressure may have ended; try sending again. */
+#define EVENT_ROOM ((ph_event_kind)(PH_PARTS + 4))
 /* A pub/sub message, or a reply if the event names no capability, was not delivered. */
 #define EVENT_UNSENT ((ph_event_kind)(PH_PARTS + 5))
 
@@ -32,8 +35,8 @@ enum timeout_cause {
 
 /* Details of an event that do not fit in the public ph_event. */
 struct event_detail {
-    /* For an event about a job, the job's key. Otherwise only `from` is used: a publisher, or the
-     * provider of a call (nil if unknown). */
+    /* For an event about a request that this agent handles, the request's sender and ids. Otherwise
+     * only `from` is used: a publisher, or the provider of a call (nil if unknown). */
     struct key key;
     ph_error code; /* the last error of a router or a receiver */
     enum timeout_cause cause;
@@ -54,8 +57,9 @@ struct event_list {
 /* A receipt asks for the event PH_ANSWER when a one-way message is delivered or fails. */
 enum receipt_kind {
     NO_RECEIPT,
-    RECEIPT, /* closing the agent waits for the message */
-    /* A blocking call waits for the message, and learns if the message is abandoned. */
+    /* No call waits for the result, so closing the agent waits for the message instead. */
+    RECEIPT,
+    /* A blocking call waits for the result, and gets an error if the message is abandoned. */
     AWAITED_RECEIPT,
 };
 
@@ -72,7 +76,9 @@ struct receipts {
 
 /* Scatter-gather calls whose results the application has not taken. */
 struct gatherings {
-    struct table all, calls; /* gatherings and their requests, each keyed by ticket */
+    /* Scatter-gather calls (`all`) and their individual requests (`calls`), each keyed by
+     * ticket. */
+    struct table all, calls;
     struct link list;
     struct event_list replies; /* PH_ANSWER events of the requests in `calls` */
 };
@@ -80,14 +86,18 @@ struct gatherings {
 /* The options of a request or a message. */
 struct call {
     ph_context context;
-    bool has_conversation; /* a conversation is named, even if its id is 0 */
+    bool has_conversation; /* the application has specified a conversation id, which may be 0 */
     bool in_parts;
-    bool tells_undelivered; /* may fail with PH_NOT_DELIVERED, which release 0.1.0 lacks */
+    /* The call may fail with PH_NOT_DELIVERED. False for a plain call without a ph_context, which
+     * keeps to the errors of release 0.1.0. */
+    bool tells_undelivered;
     uint64_t timeout;
-    enum receipt_kind receipt; /* without a receipt, a message has only the idle timeout */
+    /* With NO_RECEIPT, a one-way message ignores `timeout`, and fails only after IDLE_TIMEOUT_MS
+     * without an ACK. */
+    enum receipt_kind receipt;
 };
 
-/* `context` may be NULL. */
+/* Builds call options from a timeout in microseconds and a `context`, which may be NULL. */
 static inline struct call call_of(const ph_context* context, uint64_t timeout) {
     return (struct call){.context = context != NULL ? *context : (ph_context){0},
                          .has_conversation = context != NULL && context->conversation != 0,
@@ -103,9 +113,11 @@ struct outgoing {
     uint64_t conversation;
     bool has_conversation, acknowledge;
     uint8_t priority;
-    uint64_t timeout;        /* 0: keep sending for as long as the receiver sends ACKs */
-    struct receipt* receipt; /* owned by this struct until the message has its id; may be NULL */
-    uint64_t ticket;         /* the receipt's ticket, set by receipt_enter() */
+    uint64_t timeout; /* microseconds; 0: keep sending as long as the receiver sends ACKs */
+    /* Asks for an event with the delivery's result; may be NULL. This struct owns the receipt until
+     * receipt_enter() files it under the message's id. */
+    struct receipt* receipt;
+    uint64_t ticket; /* identifies the result event; set by receipt_enter() */
     /* Options that can keep a message out of a batch. */
     struct trace trace;
     const ph_header* headers; /* NULL: none */

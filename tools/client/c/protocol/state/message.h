@@ -7,8 +7,8 @@
 #include "protocol/state/events.h"
 #include "protocol/state/stats.h"
 
-/* Reference count: one for the core, plus the requests that the application has not freed. The last
- * holder frees this struct. */
+/* Counts the received requests that the application has not freed, plus one while the core exists.
+ * Whoever decrements the count to 0 frees this struct. */
 struct request_count {
     atomic_uint holders;
 };
@@ -16,7 +16,8 @@ struct request_count {
 /* Contents of the ACK for an accepted message. */
 struct taken {
     uint8_t attempt;
-    uint8_t bytes; /* length of `run`; 0 if the message is unordered */
+    /* Bytes used in `run` (sequence id and next expected sequence number); 0 if unordered. */
+    uint8_t bytes;
     uint8_t run[RUN_BYTES];
 };
 
@@ -25,57 +26,70 @@ enum job_stage {
     JOB_DONE, /* replied to, or not tracked */
     JOB_QUEUED,
     JOB_STARTED,  /* the request has left the inbox */
-    JOB_IN_SLOT,  /* like JOB_STARTED, and counts against ph_set_slots() */
-    JOB_RECALLED, /* recalled by its caller; never starts here */
+    JOB_IN_SLOT,  /* like JOB_STARTED, and occupies a handler slot (see ph_set_slots()) */
+    JOB_RECALLED, /* the caller has withdrawn the queued request; it never starts here */
     JOB_MOVED,    /* like JOB_RECALLED, and the caller knows that it will not start here */
 };
 
 /* Provider-side state of a request that this agent has accepted. */
 struct job {
     struct entry entry;
-    struct link by_age;  /* node in arrivals.jobs_by_age; unlisted once the core forgets the job */
+    /* Node in arrivals.jobs_by_age. job_forget() unlinks it, although other references may keep the
+     * job allocated. */
+    struct link by_age;
     atomic_uint holders; /* reference count: the core, the request message, and the replies */
     atomic_bool cancelled;
     uint8_t priority;
     struct key key; /* the request's source and ids */
     uint64_t deadline;
-    bool extended, takes_parts; /* the caller is an extended client; it accepts a streamed reply */
-    struct sequence* sequence;  /* orders the parts of the reply */
-    size_t parts, part_bytes;   /* reply parts in flight, and their size */
-    struct trace trace;         /* trace context to pass on in the reply */
-    bool watched;               /* job_wake() queues an EVENT_JOB */
-    bool abandoned;             /* nothing more is sent for this request */
+    /* `extended`: the caller's frames have the flag EXTENDED. `takes_parts`: the caller accepts a
+     * reply that is streamed in parts. */
+    bool extended, takes_parts;
+    struct sequence* sequence; /* orders the parts of the reply */
+    size_t parts, part_bytes;  /* reply parts in flight, and their size */
+    struct trace trace;        /* trace context to pass on in the reply */
+    bool watched;       /* a language binding waits for an EVENT_JOB, which job_wake() queues */
+    bool abandoned;     /* nothing more is sent for this request */
     uint8_t* collected; /* concatenated parts, for a caller that accepts only a single reply */
     size_t collected_bytes, collected_size;
     bool returned; /* the request was given back to its caller unstarted */
 
-    struct sender* caller; /* NULL: the core has forgotten the job */
-    /* Nodes in the caller's lists of the same names; `blocked` is a node in callers.blocked. */
+    struct sender* caller; /* NULL once job_forget() has removed the job from the core's lists */
+    /* Nodes in caller->awaiting_reply, caller->owed, callers.blocked and caller->unacked. */
     struct link awaiting_reply, owed, blocked, unacked;
     struct taken taken; /* contents of the request's ACK */
     bool asks_again;    /* the caller retransmits the request if the reply is lost */
     uint64_t came_at;
-    size_t weight; /* bytes of the REPLY_BYTES quota that this job holds */
+    size_t weight; /* bytes that this job counts against the reply memory quota (REPLY_BYTES) */
     /* The job's place in the queue and in its conversation. */
     enum job_stage stage;
     uint32_t capability; /* capability_digest(); 0 if the request is for the agent's id */
     struct link in_stage, in_order;
     /* The message before this request in the inbox; invalid if the request is the first. */
     struct stored* predecessor;
-    struct order* order; /* the sequence whose `jobs` list has `in_order`, or NULL */
+    /* Receiver-side state of the request's conversation, or NULL; `in_order` is a node in
+     * order->jobs. */
+    struct order* order;
     uint32_t seq;
-    bool is_ordered; /* the request belongs to a named conversation */
-    bool is_held;    /* a binding's handler keeps the request beyond its inbox batch */
+    bool is_ordered; /* the caller has specified a conversation for the request */
+    /* A language binding's handler still uses the request, even after the binding has finished the
+     * batch of messages that it took from the inbox. */
+    bool is_held;
     uint8_t account;
     uint64_t started_at;
     struct job_count count;
 
     /* Flow control of a streamed reply. */
-    uintptr_t handler_thread; /* for the host: the thread that has received the request */
-    bool holds_up;   /* while the handler is blocked, the application takes no other message */
-    bool runs_ahead; /* parts may be buffered ahead of the caller, so that the handler can end */
-    bool refused;    /* the caller has refused a part since `progress_at` */
-    size_t progress; /* bytes ACKed since `progress_at`; small parts count as larger */
+    uintptr_t handler_thread; /* the thread that has received the request; unused by the core */
+    /* While the handler waits to send more reply parts, the application takes no other message. */
+    bool holds_up;
+    /* Reply parts may exceed the usual limits, up to AHEAD_BYTES_MAX, so that a slow caller does
+     * not keep the handler from finishing. */
+    bool runs_ahead;
+    bool refused; /* the caller has refused a part since `progress_at` */
+    /* Bytes of reply parts ACKed since `progress_at`. Each part counts as at least PROGRESS_BYTES /
+     * PROGRESS_PARTS. */
+    size_t progress;
     uint64_t progress_at;
 };
 
@@ -100,7 +114,8 @@ static inline bool is_wanted(const struct job* job, uint64_t now) {
     return job == NULL || (!atomic_load(&job->cancelled) && now < job->deadline);
 }
 
-/* Limits on the reply parts in flight for one request. The caller buffers as much again. */
+/* Limits on the number and total size of one request's reply parts in flight. The same limits apply
+ * to the parts that the caller buffers for its application. */
 enum { PARTS_MAX = 256, PART_BYTES_MAX = 1 << 20 };
 
 /* A message with its list node. The application gets only `message`, and passes it to ph_free(). */
@@ -114,16 +129,25 @@ struct stored {
 struct block {
     atomic_uint messages;           /* reference count: messages not yet freed */
     struct request_count* requests; /* NULL unless the block has a request */
-    struct job* job; /* the request's job; for a basic caller, only with a queue timeout */
-    struct offer_stats* stats; /* counters for its requests; valid only while they are queued */
-    size_t header_bytes;       /* size of the headers behind the data of the block's only message */
-    uint64_t missed;           /* pub/sub messages missed before the block's first message */
+    /* The request's job, or NULL. If the caller is a basic client (no flag EXTENDED), a request has
+     * a job here only if a queue timeout is set. */
+    struct job* job;
+    struct offer_stats* stats; /* request counters of the capability; valid only while queued */
+    /* Size of the application headers, which follow the data. Only a block with a single message
+     * has any. */
+    size_t header_bytes;
+    uint64_t missed; /* pub/sub messages missed before the block's first message */
     struct trace trace;
-    /* Number of messages at the start of the block that are adjacent in the inbox; 0 if the block
-     * has a request. */
+    /* Number of messages, counted from the block's first, that are consecutive in the inbox list,
+     * so that they can be taken in one step. 0 if the block has a request, or if its list has
+     * gaps. */
     size_t in_a_row;
-    size_t weight;   /* bytes of memory; in the inbox, the amount charged per message */
-    bool was_served; /* inbox.serves_id when the block entered the inbox */
+    /* Bytes of memory that the block uses. Once the block is in the inbox, divided by its number of
+     * messages: the amount that each message counts against the quota. */
+    size_t weight;
+    /* Whether handlers served messages to the agent's id (inbox.serves_id) when the block entered
+     * the inbox. */
+    bool was_served;
     uint8_t priority;
     char capability[NAME_MAX_BYTES + 1];
     struct stored stored[];
@@ -176,7 +200,8 @@ struct stream {
     struct queued end;
 };
 
-/* Limit on the bytes of messages that the application has not taken. The simulation uses less. */
+/* Limit on the bytes of received messages that the application has not yet taken. Simulation tests
+ * are built with a lower limit. */
 #ifndef PH_INBOX_MAX
 #define PH_INBOX_MAX (64 << 20)
 #endif

@@ -7,8 +7,8 @@
 #include "protocol/state/pool.h"
 #include "protocol/state/quota.h"
 
-/* Microseconds. A message that follows another within BATCH_GAP is delayed for batching, by at most
- * BATCH_WAIT. */
+/* Microseconds. A message that is sent within BATCH_GAP of the previous one waits up to BATCH_WAIT,
+ * so that later messages can share its frame. */
 enum { BATCH_GAP = 50, BATCH_WAIT = 200 };
 
 /* Small messages that will leave in one frame. */
@@ -27,22 +27,32 @@ struct batch {
 
 /* State for batching messages to a capability. */
 struct flow {
-    /* Used in the path of a capability. */
-    uint64_t last_at, count; /* current stream of messages: time of the latest, and their number */
-    uint64_t leads; /* batch groups of the current stream whose first message (lead) was ACKed */
-    /* Until these times, all messages or traced messages are sent without batching. */
+    /* The next fields are used only if the path leads to a capability. */
+    /* The current run of closely spaced messages: when the latest was sent, and how many there
+     * are. */
+    uint64_t last_at, count;
+    /* How many messages of that run were sent alone to select a provider for the following batches
+     * (leads), and were ACKed. */
+    uint64_t leads;
+    /* Batching is off for all messages until `alone_until`, and for messages with a trace context
+     * until `traced_alone_until`. */
     uint64_t alone_until, traced_alone_until;
-    size_t overdue; /* number of overdue leads */
-    /* Used in the path of an agent. */
-    uint32_t batches_of;  /* the agent's incarnation that accepts batches for its capabilities */
-    bool has_acked_batch; /* the agent has ACKed such a batch */
-    /* The agent has sent the first message of a batch group, so ACKs to it say that batches are
-     * accepted. */
+    size_t overdue; /* messages in the state OVERDUE_LEAD; batching is off unless this is 0 */
+    /* The next fields are used only if the path leads to an agent. */
+    /* The peer's incarnation (random id of its running client) that is known to accept batches
+     * addressed to its capabilities. */
+    uint32_t batches_of;
+    bool has_acked_batch; /* the peer has ACKed a batch for one of its capabilities */
+    /* The peer has sent this agent a message that batches may follow, so ACKs to the peer announce
+     * that this agent accepts batches. */
     bool has_led;
-    /* The agent has sent a trace context, so ACKs to it have ACCEPTS_TRACED_BATCHES. */
+    /* The peer has sent a trace context, so ACKs to the peer announce that this agent accepts
+     * batches with a trace context (ACCEPTS_TRACED_BATCHES). */
     bool has_traced;
-    uint32_t traced_batches_of; /* the agent's incarnation that has sent ACCEPTS_TRACED_BATCHES */
-    /* Used in both kinds of path. */
+    /* The peer's incarnation (random id of its running client) that has announced
+     * ACCEPTS_TRACED_BATCHES. */
+    uint32_t traced_batches_of;
+    /* Used in paths to capabilities and in paths to agents. */
     uint32_t last_trace; /* digest of the last trace context sent to this destination */
 };
 
@@ -53,7 +63,10 @@ struct listed {
     bool is_current; /* the list that next_vanished() is examining includes this provider */
 };
 
-/* The values are those of the wire format. */
+/* A router's answer to whether a missing provider is gone. The values are those of TLV_DEPARTURE.
+ * PEER_UNEXPLAINED: it left an old router, which states no cause. PEER_MAY_RUN: it may be alive.
+ * PEER_GONE: its session has ended for certain. PEER_BEHIND_STATIC_ROUTE: the router cannot
+ * know. */
 enum departure_verdict { PEER_UNEXPLAINED, PEER_MAY_RUN, PEER_GONE, PEER_BEHIND_STATIC_ROUTE };
 
 /* What the router has said of a missing provider. See deliveries/departures.c. */
@@ -66,35 +79,40 @@ struct departure {
 
 /* Signs that messages to a capability are lost. See transport/outage.c. */
 struct outage {
-    bool has_extended; /* an extended provider has responded */
-    unsigned overdue;  /* messages without an ACK */
+    /* A provider has responded with the flag EXTENDED, so it understands probes. */
+    bool has_extended;
+    unsigned overdue; /* messages to the capability with no ACK within the RTO */
     /* An outage is suspected until then, but only while a message is overdue. */
     uint64_t suspected_until;
     uint64_t confirmed_until;
-    /* Until then, the capability counts as having a basic provider, which may ignore probes. */
+    /* Until this time, the capability is assumed to have a provider that is a basic client (no flag
+     * EXTENDED), which may ignore probes. */
     uint64_t basic_until;
 };
 
 /* Path MTU discovery: the datagram size of a path, and the probes that test it. */
 struct sizing {
-    unsigned datagram_bytes;   /* longest datagram that arrives, as far as is known */
-    bool confirmed;            /* the last round of probes confirmed `datagram_bytes` */
-    unsigned long_retransmits; /* retransmissions of long frames since the last round */
-    bool has_oversized;        /* a message may still be fragmented for a larger size */
-    unsigned round;            /* number of the probe round in flight; 0 if none */
-    /* Consecutive rounds without any ACK, and without an ACK for the current size. */
+    unsigned datagram_bytes; /* longest datagram that arrives, as far as is known */
+    bool confirmed;          /* the last set of MTU probes confirmed `datagram_bytes` */
+    /* Retransmissions of long frames since `datagram_bytes` was last confirmed. Enough of them
+     * trigger MTU probes. */
+    unsigned long_retransmits;
+    bool has_oversized; /* some messages may still be fragmented for a previous, larger MTU */
+    unsigned round;     /* id of the set of MTU probes (a round) in flight; 0 if none */
+    /* Consecutive rounds of MTU probes in which no probe was ACKed (`rounds_silent`), and in which
+     * only probes below the current datagram size were ACKed (`rounds_lost`). */
     unsigned rounds_silent, rounds_lost;
-    unsigned longest_probe; /* size of the largest probe ACKed in these rounds */
+    unsigned longest_probe; /* bytes of the largest MTU probe ACKed in these rounds */
     ph_address* to;         /* address for probes to a capability; otherwise NULL */
     uint64_t conversation;
     uint32_t secret;   /* random part of the probes' message ids; 0 before the first probe */
-    uint64_t probe_at; /* earliest start of the next round */
+    uint64_t probe_at; /* earliest time for the next MTU probes */
     uint64_t raise_at; /* when to try larger sizes again */
 };
 
 /* Datagrams above the standard size. See transport/jumbo.c. */
 struct jumbo {
-    uint64_t changed_at;   /* time of the last probe or fallback; 0 if none */
+    uint64_t changed_at;   /* when a jumbo size was last probed or disabled; 0 if never */
     uint16_t bytes;        /* jumbo datagram size; 0 if disabled */
     uint16_t probed_bytes; /* size of the outstanding probe */
     uint8_t fragments;     /* fragments sent since the last probe */
@@ -110,7 +128,8 @@ struct recent {
 
 enum { RECENT = 16 };
 
-/* State for one destination: an agent or a capability. All messages to it share one window. */
+/* State for one destination: an agent or a capability. All messages to that destination share one
+ * congestion window. */
 struct path {
     struct entry entry;
     struct link by_age, scheduled, batch_pending, ack_pending, ack_pending_late;
@@ -118,15 +137,17 @@ struct path {
     ph_id id;
     size_t users, bytes; /* deliveries with this path as `origin`, and their unACKed bytes */
 
-    bool basic; /* the agent's frames lack the flag EXTENDED */
+    bool basic; /* the peer is a basic client: its frames lack the flag EXTENDED */
     bool reads_batches;
-    uint8_t priority;                           /* priority for probes; see path_note_priority() */
-    uint32_t incarnation, previous_incarnation; /* 0: not known */
-    uint64_t incarnation_at;                    /* when the agent last stated its incarnation */
-    bool named;                                 /* frames to the capability need its name */
-    uint64_t batched_at;                        /* time of the last message that could be batched */
-    uint64_t asked_at;     /* when the agent was last asked whether it accepts batches */
-    struct batch batch[2]; /* messages without and with acknowledgement */
+    uint8_t priority; /* priority for probes; see path_note_priority() */
+    /* Random ids of the peer's running client and of the one before its restart; 0 if unknown. */
+    uint32_t incarnation, previous_incarnation;
+    uint64_t incarnation_at; /* when the agent last stated its incarnation */
+    bool named;              /* frames to this capability must carry its name, not only its id */
+    uint64_t batched_at;     /* time of the last message that could be batched */
+    uint64_t asked_at;       /* when the agent was last asked whether it accepts batches */
+    /* Unsent batches: [0] for messages that need no ACK, [1] for those that do. */
+    struct batch batch[2];
     struct pending_acks* pending_acks; /* ACKs owed to this agent */
 
     struct outage outage;
@@ -142,7 +163,8 @@ struct path {
     uint64_t next_number; /* number for the next frame on this path; starts at 1 */
     unsigned in_flight;   /* frames in flight; a jumbo frame counts as several */
     uint64_t largest_arrived;
-    /* The receiver has ACKed every frame with a lower number that it has received. */
+    /* Highest number of a frame that was addressed to the peer's id and ACKed by it. The peer has
+     * ACKed every frame with a lower number that it has received. */
     uint64_t largest_acked;
     /* A frame counts as lost once a frame this many numbers later is ACKed. */
     unsigned reordering;
@@ -150,19 +172,23 @@ struct path {
     uint64_t sent_at, heard_at, watch_at, pinged_at;
     double paced_until;
 
-    struct link retained;   /* retained replies to this agent, linked by route.ready */
-    unsigned long_retained; /* long retained replies sent since the agent's last ACK */
-    /* Until this time, no new reply to this agent enters the state RETAINED, because an earlier
-     * reply had to be retransmitted. */
+    /* Replies to this agent that were sent once and are kept in case it asks again (state
+     * RETAINED). Linked by route.ready. */
+    struct link retained;
+    /* RETAINED replies above DATAGRAM_MIN bytes that were sent since this peer's last ACK. */
+    unsigned long_retained;
+    /* Until this time, new replies to this agent are retransmitted normally, instead of being sent
+     * once and kept (RETAINED), because an earlier reply had to be retransmitted. */
     uint64_t retains_no_reply_until;
 
-    /* The one delivery that is resent while routers refuse the destination. */
+    /* While routers return errors for this destination, only this delivery is retransmitted, to
+     * detect the destination's return. Otherwise NULL. */
     struct delivery* retried;
     uint64_t retry_wait;
     uint64_t denied_at; /* since when routers say that the destination does not exist, or NEVER */
     ph_error code;      /* latest router error; cleared by an ACK */
     uint64_t code_at;
-    uint64_t absent_at; /* time of the first router error in the current series */
+    uint64_t absent_at; /* when routers began to return consecutive errors for the destination */
     bool unreachable;
     bool gone; /* the agent counts as gone, until a frame arrives from it */
     /* Routers have forgotten the agent, but it may be alive: its lease ended, or its router
@@ -170,20 +196,24 @@ struct path {
     bool lapsed;
     struct departure departure;
     uint64_t gone_since;
-    uint64_t closed_at; /* when the agent announced its deregistration (not a lapse), or 0 */
-    /* When the destination last sent a status probe to this agent, or was unreachable; 0 if
-     * never. */
+    uint64_t closed_at; /* when the peer announced that it deregisters; 0 if it has not */
+    /* When the destination last asked this agent whether it has a message (a status probe), or was
+     * unreachable; 0 if never. */
     uint64_t troubled_at;
-    struct listed* listed; /* providers, sorted by id */
+    struct listed* listed; /* capabilities only: the providers that queries found, sorted by id */
     size_t listed_count;
     uint64_t listed_at;
-    uint64_t fully_listed_at; /* the last `listed_at` whose list was read to its end */
-    uint64_t unlisted_at;     /* the last `listed_at` whose list was too long to be read */
-    size_t accepted;          /* requests that this provider has accepted and not yet replied to */
+    uint64_t fully_listed_at; /* start time of the last provider query that was read to its end */
+    /* Start time of the last provider query whose list was too long to read. */
+    uint64_t unlisted_at;
+    size_t accepted; /* requests that this provider has accepted and not yet replied to */
     struct delivery* ping;
-    struct remote_queue queue;      /* used if the destination is a provider */
-    struct free_slots free_slots;   /* used if the destination is a provider */
-    struct pool* pools[STRATEGIES]; /* capabilities only; NULL until a request is accepted */
+    struct remote_queue queue; /* providers only: what is known of the provider's request queue */
+    /* Providers only: idle handlers that the provider has announced. */
+    struct free_slots free_slots;
+    /* Capabilities only: per load-balancing strategy, the state for finding a provider with an idle
+     * handler. NULL until a provider has accepted a request. */
+    struct pool* pools[STRATEGIES];
 
     struct sender sender;
 };
@@ -197,8 +227,8 @@ static inline void path_set_gone(struct path* path, bool gone, uint64_t now) {
     path->gone = gone;
 }
 
-/* Probes serve all messages of a path, so they get the highest priority of any message since the
- * path was last idle. */
+/* Records the priority of a message on this path. Probes are sent on behalf of all messages of a
+ * path, so they get the highest priority of any message since the path was last idle. */
 static inline void path_note_priority(struct path* path, uint8_t priority) {
     path->priority = higher_priority(priority, path->delivery_count != 0 ? path->priority : 0);
 }

@@ -13,77 +13,101 @@ enum {
 };
 
 struct heartbeat_schedule {
-    bool had_work;       /* there was work since schedule_note_work() */
+    /* The agent has had work, such as messages or queries, since the last schedule_note_work(). */
+    bool had_work;
     uint64_t busy_until; /* the agent becomes idle at this time, unless it gets more work */
     uint64_t lease;      /* duration that the router granted; NEVER if there is no lease */
-    uint64_t renewed_at; /* earliest time at which the router can have last renewed the lease */
+    uint64_t renewed_at; /* the router last renewed the lease no earlier than this */
     uint64_t told;    /* heartbeat interval for idle agents, from the router's last `ack` frame */
     uint64_t beat_at; /* time of the next heartbeat if the agent has work */
-    /* Time of one heartbeat while idle; the others are whole intervals away from it. */
+    /* Sets the phase of an idle agent's heartbeats: they are sent at this time plus or minus whole
+     * intervals. */
     uint64_t idle_at;
-    uint64_t spread;           /* interval for which `idle_at` was chosen; 0 if none yet */
-    uint64_t busy_at;          /* when the next request would be sent if the agent had work */
-    uint64_t restarts_until;   /* a router that is shutting down may be back before this time */
-    unsigned silent;           /* consecutive routers that have not responded */
-    uint64_t asked_at;         /* send time of the request's first copy, until the first response */
+    uint64_t spread; /* heartbeat interval for which `idle_at` was chosen; 0 if none yet */
+    /* An idle agent postpones its next frame to the router. This is the time without that
+     * postponement, which applies if the agent gets work. NEVER if nothing is postponed. */
+    uint64_t busy_at;
+    uint64_t restarts_until; /* a router that is shutting down may be back before this time */
+    unsigned silent;         /* consecutive routers that have not responded */
+    /* When the pending request to the router was first sent; NEVER once the router has
+     * responded. */
+    uint64_t asked_at;
     uint64_t retransmitted_at; /* when a request was last retransmitted */
-    bool is_estimate;          /* the only RTT sample is from a retransmitted request */
-    uint64_t rtt, last_rtt;    /* RTT to the router (lesser of the last two samples); last sample */
-    uint64_t base_rtt;         /* RTT without queueing; 0 if unknown */
-    uint64_t queued_until;     /* until then, the link to the router counts as congested */
-    /* Earliest times for the next extra heartbeat and the next notice after a `conflict` error. */
+    bool is_estimate; /* `rtt` is uncertain: its only sample is from a retransmitted request */
+    /* RTT to the router: the lesser of the last two samples, and the last sample. */
+    uint64_t rtt, last_rtt;
+    uint64_t base_rtt;     /* RTT without queueing; 0 if unknown */
+    uint64_t queued_until; /* until then, the link to the router counts as congested */
+    /* Rate limits for reacting to a router's `conflict` errors: the earliest times for the next
+     * extra heartbeat and for the next notice to the application. */
     uint64_t conflict_heartbeat_at, conflict_notice_at;
 };
 
-/* A failover that may turn out to be needless; see slow_link.c. */
+/* Tells a slow link from a failed router, so that a needless failover can be cancelled; see
+ * slow_link.c. */
 struct slow_link {
     uint64_t message_at; /* arrival time of the last message frame; 0 if none yet */
     uint64_t loss_at;    /* when a frame to or from this agent was last missing; 0 if never */
-    uint64_t queued_at;  /* when a heartbeat last met a queue during such losses; 0: never */
-    uint64_t since;      /* when the first overdue request was sent; 0: none is overdue */
-    uint64_t heartbeat;  /* the message id whose late ACK cancels the failover; 0: none */
-    uint32_t epoch;      /* the epoch before the failover */
-    bool is_congested;   /* the link was congested when the failover began */
+    /* When a heartbeat's RTT last showed queueing delay while frames were being lost; 0 if
+     * never. */
+    uint64_t queued_at;
+    /* Send time of the first request that the router has left unanswered; 0: none. */
+    uint64_t since;
+    /* Message id of the overdue heartbeat. If its `ack` frame still arrives, the failover is
+     * cancelled. 0 if none. */
+    uint64_t heartbeat;
+    uint32_t epoch;    /* registration.epoch before the failover; restored if that is cancelled */
+    bool is_congested; /* the link was congested when the failover began */
 };
 
-/* For outage notices; see reachability.c. */
+/* State for telling a subscriber's application that it may have missed pub/sub messages during an
+ * outage; see reachability.c. */
 struct reachability {
-    bool is_cut_off;       /* the last heartbeat's `ack` frame said that the router is cut off */
-    uint64_t connected_at; /* when the router was last known not to be cut off */
-    uint64_t duplicates_until; /* until then, further notices from the router are duplicates */
-    uint64_t notify_at;        /* 0: no notice is pending */
+    /* The last heartbeat's `ack` frame said that the router is cut off from the rest of its
+     * cluster. */
+    bool is_cut_off;
+    uint64_t connected_at; /* when the router was last known to be connected to its cluster */
+    /* Until this time, an outage that the router reports counts as the one already noted. */
+    uint64_t duplicates_until;
+    uint64_t notify_at; /* when to tell the application of an outage; 0 if none is pending */
     uint64_t outages;
-    uint32_t unknown_until_ms; /* latest TLV_OUTAGES value in an `ack` frame */
+    /* The router's uptime in ms when this agent's session began, from the latest TLV_OUTAGES in an
+     * `ack` frame. Shows whether a router restart explains a lost registration. */
+    uint32_t unknown_until_ms;
     /* Reads a clock that advances only while the machine is suspended. May be NULL. */
     int64_t (*suspended_us)(void);
     int64_t suspended_at_router_ack;
 };
 
-/* The retry time that a full router has given for a `register`. */
+/* A router at its capacity refuses a `register` and says when to try again. This struct tracks that
+ * retry time. */
 struct retry_after {
     unsigned router;
     uint64_t at;       /* earliest time for the retry */
     ph_error refusal;  /* latest error that carried a retry time */
     unsigned times;    /* number of errors with a retry time from the router that is being asked */
     bool waits;        /* a `register` is scheduled for `at` */
-    bool asked_others; /* the other routers were asked */
+    bool asked_others; /* the agent has already tried its other routers instead of waiting */
 };
 
 /* A router check tests another router with `hello` frames before the agent moves there. */
 struct router_checks {
-    enum condition condition; /* condition of the agent's own router */
-    unsigned doublings;       /* how often the pause between two rounds has doubled */
-    uint64_t round_at;        /* earliest start of the next round */
-    bool is_spread;           /* `round_at` already includes its random delay */
-    unsigned full;            /* index of the router that has given a retry time, `full_until` */
+    enum condition condition; /* health of the router at which the agent is registered */
+    /* Exponential backoff: how often the pause between two rounds has doubled. A round is one pass
+     * over the other routers, checking each. */
+    unsigned doublings;
+    uint64_t round_at; /* earliest start of the next pass over the other routers */
+    bool is_spread;    /* `round_at` already includes its random delay */
+    /* Index of a router that is at capacity and asked for no retry before `full_until`. */
+    unsigned full;
     uint64_t full_until;
-    uint64_t returned_at; /* time of the last failback; 0 if none */
-    unsigned next;        /* index of the router to ask */
-    unsigned left;        /* routers still to check in this round */
+    uint64_t returned_at; /* when the agent last moved back to a preferred router; 0 if never */
+    unsigned next;        /* index of the next router to check */
+    unsigned left;        /* routers still to check in the current pass over the list */
     unsigned loss_score;  /* rises with each lost heartbeat, and falls with each response */
-    uint64_t measure_at;  /* losses before this time do not count */
-    bool escapes_loss;    /* this round looks for a router without loss */
-    bool suspects_loss;   /* a router earlier in the list than the agent's own may be lossy */
+    uint64_t measure_at;  /* heartbeats lost before this time do not raise `loss_score` */
+    bool escapes_loss;    /* the current checks look for a router with less packet loss */
+    bool suspects_loss;   /* a router that precedes the current one in the list may lose packets */
     unsigned hellos;      /* `hello` frames to which the router being checked has responded */
     uint64_t first_rtt;   /* RTT of the first `hello` */
 };
@@ -93,39 +117,51 @@ enum drain_notice { DRAIN_NONE, DRAIN_DEFERRED, DRAIN_ANNOUNCED };
 struct registration {
     ph_state state;
     unsigned routers, router;
-    unsigned moves;  /* counts router changes, including those to the same router */
-    unsigned joined; /* the router that has last acknowledged a register; messages go there */
-    unsigned joins;  /* counts acknowledged registers */
-    bool moving;     /* `router` has not acknowledged yet, and `joined` is still in use */
-    bool shares;     /* `joined` accepts shared datagrams, according to its last `ack` frame */
-    /* The router accepts the header bits beside the priority, such as FREE_SLOT. */
+    /* Counts how often the agent has turned to a router to register there or to test it, even if to
+     * the same router again. */
+    unsigned moves;
+    /* Index of the router that last acknowledged a `register` frame. Messages are sent there. */
+    unsigned joined;
+    unsigned joins; /* counts acknowledged `register` frames */
+    bool moving; /* changing routers: `router` has not acknowledged yet, so `joined` stays in use */
+    /* The router `joined` accepts datagrams with several frames or with padding, according to its
+     * last `ack` frame. */
+    bool shares;
+    /* The router accepts frames that set the header bits next to the priority field, such as
+     * FREE_SLOT and ASKS_AGAIN. */
     bool takes_marks;
-    bool tells_departures; /* the router `joined` reports how providers have left */
-    uint64_t leave_by;     /* deadline for deregistering; 0 unless the agent is deregistering */
-    uint64_t closing_at;   /* when the agent began to deregister */
-    bool is_deregister_postponed; /* a busy router's last response postponed the deregister */
+    /* The router `joined` answers queries about whether a missing provider is gone for certain. */
+    bool tells_departures;
+    uint64_t leave_by;   /* deadline for deregistering; 0 unless the agent is deregistering */
+    uint64_t closing_at; /* when the agent began to deregister */
+    /* The router last answered `deregister` with a temporary refusal. */
+    bool is_deregister_postponed;
     char* name;
-    size_t offered; /* offers that were sent in this registration */
+    size_t offered; /* entries of offers.sent that `register` frames have carried so far */
     bool only_adds; /* this registration adds offers to the last one, and changes nothing else */
     uint32_t lease_ms;
     uint32_t epoch;
     uint64_t conversation, number;
     uint8_t asked; /* frame type of the request that awaits a response; 0 if none */
     unsigned tries;
-    unsigned delays;    /* consecutive temporary refusals */
-    unsigned refusals;  /* consecutive routers that have refused the agent */
-    ph_error refusal;   /* latest refusal since the agent was last registered */
-    ph_error last_code; /* code of the last error whose reason the application was given */
+    unsigned delays;   /* consecutive temporary refusals by the router being asked */
+    unsigned refusals; /* consecutive routers that have refused the agent */
+    ph_error refusal;  /* latest refusal since the agent was last registered */
+    /* Code of the last router error whose reason text went to the application. */
+    ph_error last_code;
     ph_error end_error; /* why the registration has ended */
-    bool narrow;        /* a long register did not arrive, so registers now use short datagrams */
-    /* A long register was acknowledged, so silence more likely means an outage. */
+    /* A long `register` frame got no response or was refused as too large, so registrations are now
+     * split into frames of about NARROW_BYTES. */
+    bool narrow;
+    /* A `register` frame above NARROW_BYTES was acknowledged before. If another gets no response,
+     * the cause is more likely an outage than the path MTU. */
     bool has_wide_path;
     struct router_checks router_checks;
     enum drain_notice drain;
-    /* The host can send each datagram to the router that the core names, which router checks
-     * require. */
+    /* The host (the I/O layer) can send each datagram to whichever router the core names. Only then
+     * can the agent test another router while it stays registered. */
     bool may_try;
-    /* A router check is testing `router` while the agent stays registered at `joined`. */
+    /* The agent tests `router` with `hello` frames, while it stays registered at `joined`. */
     bool is_checking;
     uint64_t next_at;
     struct retry_after retry_after;
@@ -136,23 +172,26 @@ struct registration {
     uint64_t others_back_at;
     uint64_t opened_at;
     uint64_t registered_at; /* when a register was last acknowledged */
-    uint64_t joined_at;     /* like `registered_at`, but only after a move or a lost registration */
-    bool returning;         /* the next acknowledged register sets `joined_at` */
-    unsigned cookies;       /* cookies received for the current request */
+    /* Like `registered_at`, but set only if the agent had changed routers or lost its
+     * registration. */
+    uint64_t joined_at;
+    bool returning; /* the agent is rejoining: the next acknowledged `register` sets `joined_at` */
+    unsigned cookies; /* cookie challenges that the router has sent for the current request */
     uint8_t tlvs[REQUEST_TLVS_MAX]; /* the request's payload without key, cookie and proofs */
     size_t tlv_bytes;
     uint8_t request[DATAGRAM_SMALL - HEADER]; /* the request's whole payload */
     size_t request_bytes;
 };
 
-/* The result of a query that the core has made for itself. */
+/* A list of providers: the result of a query that the core has made for its own use, not for the
+ * application. */
 struct listing {
     const ph_provider* providers;
     size_t count;
     bool failed;
     bool unsettled;  /* the router's routes may still be changing, so the list may be incomplete */
-    bool incomplete; /* unsettled, and the router has not marked the list as complete */
-    bool lacks_departed; /* the router may not know all providers that have left */
+    bool incomplete; /* `unsettled` is set, and the router did not set the flag COMPLETE */
+    bool lacks_departed; /* the router may have forgotten some former providers */
     bool is_narrowed; /* lists only providers that routers may have chosen for one conversation */
 };
 
@@ -162,22 +201,28 @@ struct offer_list {
 };
 
 struct offer_change {
-    enum { CHANGE_FINAL /* no refusal undoes it */, CHANGE_OFFER, CHANGE_WITHDRAW } kind;
+    /* CHANGE_FINAL: a change that stays in effect even if the router refuses the registration. */
+    enum { CHANGE_FINAL, CHANGE_OFFER, CHANGE_WITHDRAW } kind;
     struct offer offer;
 };
 
 /* Changes to the agent's offers. They are numbered from 1; see offer_changes.c. */
 struct offer_changes {
-    uint64_t made;     /* the latest change */
-    uint64_t sent;     /* latest change in the current or last registration */
-    uint64_t resolved; /* latest change that a PH_CHANGED has covered; later ones are pending */
-    uint64_t refused;  /* the pending changes up to this one are retried in groups */
-    uint64_t group;    /* the number of changes in the next group */
+    uint64_t made; /* number of the latest change that the application has made */
+    uint64_t sent; /* number of the latest change included in the current or last registration */
+    /* Number of the latest change whose result a PH_CHANGED event has reported. Later changes are
+     * pending. */
+    uint64_t resolved;
+    /* The router has refused the pending changes up to this number as a whole. They are retried in
+     * smaller groups, to find the change at fault. 0 if none. */
+    uint64_t refused;
+    uint64_t group;    /* how many refused changes the next registration retries */
     bool are_withheld; /* the next registration omits the pending changes */
-    /* If set, a PH_CHANGED event covers the changes up to its ticket. Otherwise, as in the public
-     * API, the event must cover all changes. */
+    /* If set, a PH_CHANGED event reports the result of the changes up to the number in its
+     * `ticket`. Otherwise, as in the public API, each event must report on all changes made so
+     * far. */
     bool has_tickets;
-    struct offer_change* log; /* the latest pending changes; empty without tickets */
+    struct offer_change* log; /* the latest pending changes; empty unless `has_tickets` */
     size_t logged;
 };
 
@@ -186,13 +231,17 @@ struct offers {
     struct offer_list sent;      /* offers in the current or last registration */
     struct offer_list accepted;  /* offers before the pending changes, if there are any */
     struct offer_list withdrawn; /* recently withdrawn offers; messages for them may still arrive */
-    struct offer_list handed_over; /* withdrawn by a handover */
+    /* Offers that were withdrawn so that their conversations move to other providers. */
+    struct offer_list handed_over;
     struct offer_changes changes;
     bool has_sent_shrunk;    /* a withdrawal has removed an offer from `sent` since it was sent */
     bool is_sent_registered; /* the router has acknowledged exactly the list `sent` */
     bool draining;
-    struct asked_name* asked; /* names that came with messages; NULL until there is a pattern */
-    char said[NAME_MAX_BYTES + 1]; /* capability name in the last frame to the agent's id */
+    /* Cache from capability id to name, learned from incoming messages that match an offered name
+     * pattern. NULL until the agent offers a pattern. */
+    struct asked_name* asked;
+    /* Capability name that the latest frame addressed to this agent's id carried. */
+    char said[NAME_MAX_BYTES + 1];
     struct request_count* requests;
     bool load_set; /* the application has set `load` */
     uint16_t load;

@@ -7,10 +7,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The first three are the values of TLV 49. */
+/* A router's health, as an agent sees it. The first three are sent by the router in TLV 49. WELL:
+ * healthy. NO_MOVES: delivers messages, but other routers may not learn that an agent has moved.
+ * CUT_OFF: has not joined its cluster, or reaches no other router. */
 enum condition { WELL, NO_MOVES, CUT_OFF, CONDITION_UNKNOWN, SHUTTING_DOWN, UNRESPONSIVE };
 
-/* `value` points to the value of TLV 49. If it is NULL, the result is `otherwise`. */
+/* Decodes a router's condition. `value` points to the value of TLV 49, or is NULL if the frame has
+ * no such TLV; the result is then `otherwise`. */
 static inline enum condition condition_from_tlv(const uint8_t* value, enum condition otherwise) {
     if (!value) {
         return otherwise;

@@ -23,8 +23,8 @@ struct abandonments {
     uint32_t rejected; /* requests that exceeded the queue timeout */
 };
 
-/* Counters of one offer. They exist while it has open requests or unreported counts, even after it
- * is withdrawn. */
+/* Request counters of one offered capability or name pattern. They exist while the offer has
+ * unfinished requests or unreported counts, even after it is withdrawn. */
 struct offer_stats {
     struct link link;
     struct request_gauges gauges, reported;
@@ -36,7 +36,8 @@ struct offer_stats {
 
 /* How a request is counted in the statistics, embedded in its job. */
 struct job_count {
-    struct offer_stats* offer; /* NULL: the job is not counted, or no longer */
+    /* The counters to update; NULL if the request is not, or no longer, counted. */
+    struct offer_stats* offer;
     /* Start time of the request. Once `is_completed` is set, the time up to which its duration has
      * been counted. */
     uint64_t started_at;
@@ -50,11 +51,14 @@ struct stats {
     struct link offers;
     size_t offer_count;
     struct cached_offer* cache; /* maps capability ids to offers; may be NULL */
-    size_t jobless;             /* queued requests of basic callers, which have no job yet */
-    uint32_t token;             /* 0: the router accepts no reports */
-    uint64_t sequence;          /* sequence number of the newest report */
-    struct link unacknowledged; /* reports, oldest first */
+    /* Number of queued requests that have no struct job yet, because their callers are basic
+     * clients (no flag EXTENDED). */
+    size_t jobless;
+    uint32_t token;    /* from the router's TLV_STATS_TOKEN; 0: the router accepts no reports */
+    uint64_t sequence; /* sequence number of the newest report */
+    struct link unacknowledged; /* reports that the router has not acknowledged, oldest first */
     uint64_t report_at;         /* when the next report is due; 0 if not scheduled */
     uint64_t sent_at, backoff;
-    uint64_t closing_since; /* 0: the agent is not waiting for the ACK of its final report */
+    /* When the closing agent began to wait for the ACK of its final report; 0 if it has not. */
+    uint64_t closing_since;
 };
