@@ -8,19 +8,21 @@
 /* --- query.c --- */
 /* Handles a router's response to a query. Returns false if the frame belongs to no query. */
 bool query_take_response(ph_core* core, const struct frame* frame);
-/* Starts a query for the providers of `to`, with these query flags. Returns its ticket, or 0 if
- * memory runs out. */
+/* Starts a query for the providers of the capability `to`. The router receives `flags` in
+ * TLV_FLAGS. Returns the query's ticket, or 0 if memory runs out. */
 uint64_t providers_start(
     ph_core* core, const ph_address* to, uint8_t flags, uint64_t timeout, uint64_t now);
-/* Queries the router for the tenants of the senders that compete for a quota. */
+/* Asks the router to which tenant each sender belongs, for the senders that use a quota and whose
+ * tenant is still unknown. */
 void tenants_due(ph_core* core);
 void query_forget(ph_core* core, uint64_t ticket);
-/* Sends and expires queries, and returns when to call it next. `now` NEVER ends all queries with
- * PH_CLOSED. */
+/* Sends and expires queries, and returns when to call it next. If `now` is NEVER, all queries end
+ * with PH_CLOSED. */
 uint64_t queries_due(ph_core* core, uint64_t now);
 
 /* --- offers.c --- */
-/* Like ph_core_withdraw(), but takes effect at once, and a router's refusal does not undo it. */
+/* Like ph_core_withdraw(), but takes effect at once, and the offer is not restored if a router
+ * refuses the change. */
 ph_error core_withdraw_for_good(ph_core* core, const char* capability, uint64_t now);
 
 /* --- datagrams.c --- */
@@ -30,8 +32,9 @@ bool datagrams_frame(ph_core* core, const struct frame* frame);
 void datagrams_error(ph_core* core, const struct frame* error);
 
 /* --- send.c --- */
-/* Sends a one-way message. The caller sets its destination, data and `acknowledge`. If `call` asks
- * for a receipt, the message gets a ticket, unless it is sent only once. */
+/* Sends a one-way message. The caller fills in the destination, data and `acknowledge` of
+ * `message`. If `call` asks for a receipt (an event with the outcome), message->ticket is set,
+ * unless the message is sent without an ACK and so has no known outcome. */
 ph_error send_start(ph_core* core, struct outgoing* message, const struct call* call, uint64_t now);
 
 /* Whether a message of this length may need fragmentation even at the full datagram size. */
@@ -41,7 +44,8 @@ static inline bool may_exceed_mtu(const ph_core* core, size_t bytes) {
 
 /* Backpressure: whether the application may send more to this destination. */
 bool has_room_for(ph_core* core, const ph_address* to);
-/* Sends the batches that are due by `until`; NEVER sends all. Returns when the next one is due. */
+/* Sends the batches of small messages that are due by the time `until`, or all batches if `until`
+ * is NEVER. Returns when the next batch is due. */
 uint64_t batches_due(ph_core* core, uint64_t until, uint64_t now);
 /* Sends the pending batches for a destination, so that an unbatched message cannot overtake
  * them. */
@@ -94,24 +98,27 @@ uint64_t gather_start(ph_core* core,
                       size_t bytes,
                       const struct call* call,
                       uint64_t now);
-/* The number of providers that a gathering has asked; 0 for an unknown ticket. */
+/* The number of providers to which a gathering (scatter-gather call) has sent its request; 0 for an
+ * unknown ticket. */
 size_t gather_count(const ph_core* core, uint64_t ticket);
 /* Like ph_core_next_gathered(). The provider's id is in result->detail.key.from. */
 bool gather_take(ph_core* core, uint64_t ticket, struct queued* result);
-/* Processes the replies that have arrived for gatherings. Returns whether there were any. */
+/* Processes the replies that have arrived for scatter-gather calls. Returns whether there were
+ * any. */
 bool gatherings_due(ph_core* core);
 void gatherings_close(ph_core* core);
 
 /* --- closing.c --- */
-/* Whether all messages have arrived or failed, the socket has accepted all output, and no caller is
- * about to move a request away from this draining or closing agent. */
+/* Whether all outgoing messages have arrived or failed, and the socket has accepted all output. A
+ * draining or closing agent also waits while callers may still move its queued requests to other
+ * providers. */
 bool all_sent(const ph_core* core);
 /* Starts closing: from now on, the agent accepts only replies. */
 void closing_begin(ph_core* core);
 /* Like closing_begin(). In addition, closing_due() will deregister the agent once all messages are
- * sent or the wait is over. */
+ * sent, or after `timeout`. `wait` selects whether a lack of progress also ends the delivery. */
 void closing_deliver(ph_core* core, uint64_t timeout, enum closing_wait wait, uint64_t now);
-/* Ends all calls, and deregisters. */
+/* Stops delivering: ends all of the application's outstanding calls, and deregisters the agent. */
 void closing_give_up(ph_core* core, uint64_t now);
 uint64_t closing_due(ph_core* core);
 /* Fails all outstanding messages, queries and offer changes, once nothing more can be sent. */

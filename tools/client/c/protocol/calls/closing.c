@@ -15,10 +15,12 @@
 static const uint64_t kSlow = 1000 * MS;
 static const uint64_t kNoProgress = 3000 * MS; /* idle timeout; longer than a router failover */
 static const uint64_t kLingerMax = 500 * MS;
-/* The wait for ACKs of closing pings. It covers a failover and the next retransmission. */
+/* How long a draining provider waits for the ACKs of its closing pings, the pings that it sends to
+ * its callers before it exits. It covers a failover and the next retransmission. */
 static const uint64_t kPingWait = 4000 * MS;
-/* How long a caller may keep searching for the provider that has its unacknowledged message. A
- * search waits at most this long for the routers' tables to converge. */
+/* How long a caller whose message got no ACK may keep asking providers whether they have that
+ * message. This is the longest time for which the caller waits for the routers' tables to
+ * converge. */
 static const uint64_t kSearching = 15000 * MS;
 
 size_t ph_core_unreported(const ph_core* core) {
@@ -32,7 +34,8 @@ bool all_sent(const ph_core* core) {
 
 void core_ended(ph_core* core) {
     core->ended = true;
-    batches_due(core, NEVER, core->now); /* so that batched messages fail like the others */
+    /* Flush the pending batches, so that deliveries_end() fails their messages too. */
+    batches_due(core, NEVER, core->now);
     acks_flush(core, core->now);
     deliveries_end(core);
     feeds_end(core);
@@ -50,10 +53,12 @@ static bool may_send_ordered(const ph_core* core, const struct path* peer) {
     return core->offers.draining && peer->sender.has_conversation && !peer->gone;
 }
 
-/* Announces the deregistration, with a RETURNED ACK, to callers that would otherwise wait. Older
- * routers report a deregistration like a lease expiry, which does not show that the provider is
- * gone. A caller also waits if it is searching for a lost message, or if the next message of its
- * conversation is lost. */
+/* Tells callers that this agent is deregistering, in an ACK with the code RETURNED. Three kinds of
+ * caller would otherwise keep waiting:
+ * - A caller that awaits a reply, because older routers report a deregistration like a lease
+ *   expiry, which does not prove that the provider is gone.
+ * - A caller that may be asking providers whether they have its unacknowledged message.
+ * - A caller with a conversation here, whose next message may be lost. */
 static void tell_waiting_callers(ph_core* core) {
     if (core->ended || !will_deregister(core)) {
         return;
@@ -77,9 +82,9 @@ static void tell_waiting_callers(ph_core* core) {
 }
 
 /* A conversation's next message may be in flight when its caller is told that this agent closes.
- * Only a refusal then proves that the message was not processed, so a draining agent delays closing
- * for one RTO after the notice, at most kLingerMax. Returns the end of that wait, or 0 once it is
- * over. */
+ * Only this agent's refusal can prove to the caller that the message was not processed. A draining
+ * agent therefore stays for one RTO after telling its callers, at most kLingerMax. Returns the end
+ * of that wait, or 0 once it is over. */
 static uint64_t linger_for_ordered(ph_core* core) {
     if (core->end.lingers_until == 0) {
         uint64_t longest = 0;
@@ -98,8 +103,9 @@ static uint64_t linger_for_ordered(ph_core* core) {
     return core->now < core->end.lingers_until ? core->end.lingers_until : 0;
 }
 
-/* Sends a draining provider's closing pings and waits for their ACKs. The wait restarts while the
- * agent has no router. Returns when to check again, or 0 once it is over. */
+/* Pings a draining provider's callers before it exits, and waits for their ACKs. A caller withholds
+ * its ACK while it has a request that this provider must still refuse. The wait restarts while the
+ * agent has no router. Returns when to check again, or 0 once the wait is over. */
 static uint64_t await_closing_pings(ph_core* core) {
     struct ending* const end = &core->end;
     if (!core->offers.draining || core->ended || !will_deregister(core)) {
@@ -116,7 +122,8 @@ static uint64_t await_closing_pings(ph_core* core) {
     return core->now < end->pings_until && closing_pings_are_pending(core) ? end->pings_until : 0;
 }
 
-/* The steps after the last message. Returns when to check again, or 0 once they are complete. */
+/* Runs the last steps of closing, after all messages are delivered: waits for the callers, then
+ * finishes the stats reports. Returns when to check again, or 0 once the steps are complete. */
 static uint64_t prepare_exit(ph_core* core) {
     const uint64_t ordered_at = linger_for_ordered(core), pings_at = await_closing_pings(core);
     if (pings_at != 0) {
@@ -125,8 +132,8 @@ static uint64_t prepare_exit(ph_core* core) {
     return ordered_at != 0 ? ordered_at : stats_finish(core);
 }
 
-/* Cancels the queued requests that have the EXTENDED flag. Their callers retry them once this agent
- * has deregistered, so they must not start here. */
+/* Cancels the queued requests of extended clients (flag EXTENDED). Those clients retry their
+ * requests once this agent has deregistered, so the requests must not start here. */
 static void drop_queued_requests(ph_core* core) {
     const struct link* const jobs = &core->arrivals.jobs_by_age;
     for (struct link *at = jobs->next, *next; at != jobs; at = next) {
@@ -177,7 +184,7 @@ void ph_core_finish(ph_core* core, uint64_t timeout, uint64_t now) {
  * without receipts, whose loss the application must expect. */
 static void tell_unsent(ph_core* core) {
     struct link* const failed = &core->deliveries.failed;
-    while (!list_is_empty(failed)) { /* backwards, since they failed newest first */
+    while (!list_is_empty(failed)) { /* oldest first: the list has the newest message at its head */
         struct delivery* const unsent = CONTAINER_OF(failed->previous, struct delivery, in_core);
         const bool is_pubsub = unsent->to.addressing == TO_PUBSUB;
         if (is_pubsub || unsent->role >= ROLE_REPLY) {
@@ -235,7 +242,8 @@ uint64_t closing_due(ph_core* core) {
         return now;
     }
     if (ph_core_unreported(core) == 0) {
-        /* The socket is full, or callers are moving requests to other providers. */
+        /* All messages are delivered, but the socket is full, or callers are still moving queued
+         * requests to other providers. Check again in 1 ms. */
         return min_u64(give_up_at, now + MS);
     }
     if (end->step == DELIVERING && now >= end->begun_at + kSlow) {

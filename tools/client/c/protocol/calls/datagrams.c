@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Datagrams: single frames for applications that have their own transport protocol. A datagram has
- * the performative PROXY, or INFORM if the responder sends it, and never requests an ACK. */
+/* Datagrams: single frames for applications that have their own transport protocol. The frame's
+ * performative (message kind) is INFORM if ph_datagram.answers is set, otherwise PROXY. A datagram
+ * never requests an ACK. */
 #include "protocol/calls/calls.h"
 #include "protocol/common/common.h"
 #include "protocol/registration/registration.h"
@@ -70,7 +71,8 @@ static ph_refusal_kind kind_of(const ph_core* core, const struct frame* error) {
         return PH_REFUSAL_BARRED;
     }
     if (code == PH_UNAUTHORISED) {
-        return PH_REFUSAL_AWAY; /* the router has lost this agent, which registers again */
+        /* The router no longer has this agent's registration. The agent will register again. */
+        return PH_REFUSAL_AWAY;
     }
     if (code > PH_NO_PROVIDER) {
         return PH_REFUSAL_OTHER;
@@ -78,7 +80,8 @@ static ph_refusal_kind kind_of(const ph_core* core, const struct frame* error) {
     if (may_lack_agents(core, error)) {
         return PH_REFUSAL_AWAY;
     }
-    /* A router that does not set EXTENDED does not say why the destination is missing. */
+    /* Only newer routers, which set EXTENDED, distinguish a destination that is gone from one that
+     * is temporarily missing. */
     return (error->flags & EXTENDED) != 0 ? PH_REFUSAL_GONE : PH_REFUSAL_OTHER;
 }
 

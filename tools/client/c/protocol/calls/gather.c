@@ -5,7 +5,8 @@
 #include "protocol/calls/calls.h"
 #include "protocol/common/common.h"
 
-/* One call that a gathering makes: its provider query, or its request to one provider. */
+/* One call within a gathering (scatter-gather call): the query for the providers, or the request to
+ * one provider. */
 struct member_call {
     struct entry entry;
     struct gathering* gathering;
@@ -18,7 +19,7 @@ struct gathering {
     struct entry entry; /* in core->gatherings.all, keyed by the ticket of its query */
     struct link link;
     struct member_call query;
-    struct member_call* requests; /* in the order of the router's list */
+    struct member_call* requests; /* one per provider, in the order of the query's result */
     size_t count, open, taken;
     ph_address to;
     uint64_t ticket, deadline;
@@ -62,8 +63,8 @@ static struct gathering* gathering_new(const void* data, size_t bytes, const str
     return made;
 }
 
-/* Indexes `call` by the ticket that the next call will get. Do this before starting the call,
- * because the call may end at once. */
+/* Indexes `call` by the ticket that next_ticket() will return next, so that its result can be
+ * matched to the gathering. Do this before starting the call, because the call may end at once. */
 static void expect(ph_core* core, struct member_call* call, struct gathering* gathering) {
     call->gathering = gathering;
     call->ticket = core->coming_ticket;
@@ -161,7 +162,9 @@ static bool ask_each(ph_core* core, struct gathering* gathering, const ph_messag
         const ph_address to =
             ph_with_priority(ph_to_provider(request->provider, gathering->to.capability),
                              priority_in(&gathering->to));
-        batches_send_to(core, &to.id); /* before expect(), since this may use up tickets */
+        /* Flush before expect(), which predicts the request's ticket: sending a batch may use up
+         * tickets. */
+        batches_send_to(core, &to.id);
         expect(core, request, gathering);
         ++gathering->count;
         ++gathering->open;

@@ -11,11 +11,14 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-/* The wait before querying an unknown capability once more. The router asks the other routers
- * meanwhile. */
+/* After the error unknown-capability, a query is sent once more after this time. Meanwhile the
+ * router asks the other routers for providers. */
 static const uint64_t kDiscover = 100 * MS;
 
-enum { HAS_ALL_FORMERS = 1, IS_NARROWED = 2 }; /* flags in TLV_FORMERS of a query response */
+/* Flags in TLV_FORMERS of a query response. HAS_ALL_FORMERS: the router knows all providers that
+ * have left. IS_NARROWED: the response lists only the providers that routers may have chosen for
+ * one conversation. */
+enum { HAS_ALL_FORMERS = 1, IS_NARROWED = 2 };
 
 /* Gives an application's query a ticket and sends it. Returns the ticket, or 0 if `query` is
  * NULL. */
@@ -108,7 +111,8 @@ static void end_with(
     core_event_with(core, &event, &(struct event_detail){.cause = ROUTER_SILENT});
 }
 
-/* Ends a tenant query. For quotas, a sender has no tenant if the router's response names none. */
+/* Ends a tenant query. The result goes to the application if the query has a ticket, otherwise to
+ * the sender's quota accounting. An empty `name` means that the agent has no tenant. */
 static void end_tenant(
     ph_core* core, struct query** at, ph_error error, const void* name, size_t bytes) {
     if ((*at)->ticket != 0) {
@@ -152,8 +156,9 @@ static void end(ph_core* core, struct query** at, ph_error error) {
     delete_query(at);
 }
 
-/* Whether an earlier page has listed this provider. The cursor counts providers, so one that
- * registers between two pages pushes the last entries of a page onto the next. */
+/* Whether an earlier page of the query's result has listed the provider `id`. Pages are addressed
+ * by position, so a provider that registers between two pages pushes the last entries of one page
+ * onto the next. */
 static bool is_duplicate(const struct query* query, size_t before_page, const uint8_t* id) {
     enum { LOOK_BACK = 256 };
 
@@ -196,8 +201,8 @@ static ph_error take_page(const ph_core* core, struct query* query, const struct
     return PH_OK;
 }
 
-/* Whether to fetch the rest of a list that exceeds one page. That costs frames in proportion to the
- * number of providers, so it is skipped if nothing needs it. */
+/* Whether to fetch the remaining pages of a provider list. That costs frames in proportion to the
+ * number of providers, so the library's own queries skip it where they can. */
 static bool needs_long_list(ph_core* core, struct query* query) {
     if (query->cursor != 0 || query->is_narrowed || !core->registration.tells_departures) {
         return true;
@@ -229,7 +234,9 @@ static void take_reply(ph_core* core, struct query** at, const struct frame* fra
         memcpy(&query->after, after, sizeof(ph_id));
         ++query->pages;
     } else if (error == PH_OK && cursor != NULL && !needs_long_list(core, query)) {
-        core->searches_changed = true; /* other searches may wait for this query to end */
+        /* A search for the provider of an unacknowledged message may be waiting for this query to
+         * end. */
+        core->searches_changed = true;
         delete_query(at);
         return;
     } else if (error == PH_OK && cursor != NULL && read32(cursor) > query->cursor) {
@@ -257,7 +264,8 @@ bool query_take_response(ph_core* core, const struct frame* frame) {
         unsettled && (frame->type != TYPE_QUERY_REPLY || (frame->flags & COMPLETE) == 0);
     if (frame->type == TYPE_ERROR && frame->performative == PH_TOO_LARGE && !query->small) {
         query->small = true;
-        query->first_page_bytes = 0; /* an older router may need more room for one entry */
+        /* Stop shortening the first page: an older router may need more room for one entry. */
+        query->first_page_bytes = 0;
         query_send(core, query, QUERY_WAIT_FIRST, now);
     } else if (frame->type == TYPE_ERROR && frame->performative == PH_UNKNOWN_CAPABILITY &&
                !query->asked_again && query->purpose != FOR_FEED &&

@@ -49,7 +49,8 @@ static enum reply_kind failure_kind(const ph_header* headers) {
     return REPLY_FAILURE;
 }
 
-/* The application may have kept only a copy of the request, so the job is found by its ids. */
+/* Finds the request's state (its job) by sender, conversation and message id, because the
+ * application may have kept only a copy of `request`. */
 ph_error reply_start(ph_core* core,
                      const ph_message* request,
                      const void* data,
@@ -62,8 +63,8 @@ ph_error reply_start(ph_core* core,
     if (error != PH_OK) {
         return error;
     }
-    /* The reply is sent even if no room can be made, because the request has already been
-     * processed. */
+    /* Try to free buffer space for the reply. The reply is sent even if that fails, because the
+     * request has already been processed. */
     replies_make_room(core, bytes);
     struct job* const job = job_find(core, &request->from, request->conversation, request->number);
     slots_note_reply(core, job, performative == FAILURE ? failure_kind(headers) : REPLY_OK);
@@ -122,8 +123,8 @@ ph_error ph_core_fail(
     return reply_start(core, request, reason, strlen(reason), headers, FAILURE, now);
 }
 
-/* If the RETURNED ACK is lost, or the caller does not understand it, the caller retries the request
- * once this agent has deregistered. */
+/* The request goes back in an ACK with the code RETURNED. If that ACK is lost, or the caller does
+ * not understand it, the caller retries the request once this agent has deregistered. */
 void request_return(ph_core* core,
                     const ph_message* request,
                     bool is_for_capability,
@@ -144,12 +145,15 @@ void request_return(ph_core* core,
                                 .flags = EXTENDED,
                                 .priority = job->priority};
     job->returned = core->callers.has_returned = true;
-    job_set_stage(core, job, JOB_RECALLED); /* a recall may be in flight */
+    /* Treat the request as recalled (withdrawn by its caller), since a recall may be in flight. */
+    job_set_stage(core, job, JOB_RECALLED);
     list_remove(&job->awaiting_reply);
     ack_enqueue(core, &about, RETURNED, NULL, 0, 0);
 }
 
-/* Returns false if the job was abandoned, or has just failed because its caller's quota is full. */
+/* Frees buffer space for a reply part of `bytes`. If there is none and the caller's quota of reply
+ * bytes is used up, fails the request. Returns false if nothing more may be sent for the
+ * request. */
 static bool make_room_for_part(ph_core* core, struct job* job, size_t bytes) {
     static const ph_header kCode[] = {{PH_CODE_HEADER, "overloaded"}, {0}};
     if (!replies_make_room(core, bytes) && !job->abandoned &&

@@ -79,7 +79,8 @@ ph_error request_error(const ph_address* to, size_t bytes, const ph_context* con
     return message_error(&plain, bytes);
 }
 
-/* Builds the delivery for a request. Returns NULL if memory runs out. */
+/* Builds a request's `delivery`, the state for sending and retransmitting it. Returns NULL if
+ * memory runs out. */
 static struct delivery* request_new(ph_core* core,
                                     const ph_address* given,
                                     const void* data,
@@ -230,8 +231,8 @@ void requests_end(ph_core* core) {
     for (struct link* at = open->next; at != open; at = at->next) {
         struct delivery* const delivery = CONTAINER_OF(at, struct delivery, in_core);
         if (delivery->role == ROLE_REQUEST) {
-            /* End the newest first. Otherwise ending a request could start the one that waits
-             * behind it. */
+            /* End the newest request first. Ending an older one could start a later request that is
+             * queued behind it. */
             list_prepend(&requests, &delivery->picked);
         }
     }
@@ -239,5 +240,6 @@ void requests_end(ph_core* core) {
         cancel(core, request);
         delivery_finish(core, request, PH_CLOSED, NULL);
     }
-    deliveries_due(core); /* send the cancellations, which on a long path are only queued so far */
+    /* Send the cancellations now. probe_start() may only have queued them. */
+    deliveries_due(core);
 }

@@ -9,7 +9,9 @@
 #include "protocol/feeds/feeds.h"
 #include "protocol/transport/transport.h"
 
-/* The padding record that fill_batch() adds takes at most 1/FILLER_SHARE of a batch. */
+/* RECORD_ROOM: the bytes allowed for a message's overhead when testing whether it fits a batch.
+ * ORDER_ROOM: the bytes that an acknowledged batch leaves free for its ordering information. The
+ * padding record that fill_batch() adds takes at most 1/FILLER_SHARE of a batch. */
 enum { RECORD_ROOM = 20, ORDER_ROOM = 16, FILLER_SHARE = 3 };
 
 /* The minimum interval between two ACK requests that test whether a peer can read batches. */
@@ -78,8 +80,8 @@ static void send_batch(ph_core* core, struct path* peer, bool acknowledge) {
     batch->used = batch->records = 0;
 }
 
-/* Pads a full batch to `room`, so that batches have equal lengths and can form a GSO batch. The
- * filler is a reply that no request waits for, so the receiver discards it. */
+/* Pads a full batch to `room` bytes, so that consecutive datagrams have equal lengths, as UDP GSO
+ * requires. The padding record is encoded as a reply to no request, so the receiver discards it. */
 static void fill_batch(ph_core* core, struct batch* batch, size_t room, bool acknowledge) {
     const size_t bytes = room - min_u64(room, batch->used);
     if (core->out.pads && batch->uneven && bytes >= RECORD_HEAD && bytes <= room / FILLER_SHARE) {
@@ -176,8 +178,9 @@ static bool can_read_batch(const struct path* peer, const struct outgoing* messa
     return peer->reads_batches && keeps_batch_trace(peer, &message->trace);
 }
 
-/* Returns ACKNOWLEDGE, at most once per kAskPeer, while it is unknown whether the peer can read
- * batches. Its ACK then shows that it can. */
+/* Returns the flag ACKNOWLEDGE for an outgoing message while it is unknown whether the peer can
+ * read batches, at most once per kAskPeer; otherwise 0. A peer that sends the ACK can read
+ * batches. */
 static uint16_t ack_request_flag(struct path* peer, const struct outgoing* message, uint64_t now) {
     if (peer == NULL || can_read_batch(peer, message) ||
         (peer->asked_at != 0 && now - peer->asked_at < kAskPeer)) {
@@ -203,8 +206,9 @@ static ph_error send_reliably(ph_core* core, const struct outgoing* message, uin
     delivery->route.absence = message->waits ? WAIT_IF_ABSENT : FAIL_IF_ABSENT;
     set_timeout(delivery, message->timeout, core->now);
     if (!message->acknowledge && message->timeout != 0 && message->timeout != NEVER) {
-        delivery->idle_timeout =
-            message->timeout; /* no call waits for it, so only a lack of progress ends it */
+        /* The application does not wait for this message, so it times out only when its transfer
+         * makes no progress. */
+        delivery->idle_timeout = message->timeout;
     }
     return start_message(core, delivery, message->has_conversation) ? PH_OK : PH_NO_MEMORY;
 }
@@ -231,8 +235,8 @@ static ph_error send_alone(ph_core* core, struct outgoing* message, struct path*
         message->has_conversation ? message->conversation : random_id(core);
     const bool is_reliable = message->acknowledge || is_for_offer(to) || message->headers != NULL;
     const uint64_t number = next_ticket(core);
-    /* The application expects no receipt for an unacknowledged message that fits one full-size
-     * frame. */
+    /* An unacknowledged message that fits one full-size datagram gets no receipt (event with the
+     * outcome), because the application expects none. */
     if (is_reliable || size > core->deliveries.datagram_bytes) {
         receipt_enter(core, message, number);
     }
@@ -262,8 +266,9 @@ static ph_error send_alone(ph_core* core, struct outgoing* message, struct path*
     return output_frame(core, &frame) ? PH_OK : PH_NO_MEMORY;
 }
 
-/* Whether a traced message may be batched. Most trace contexts have a single message, so only the
- * second message with a context starts a batch. */
+/* Whether a message with a trace context may be batched. A batch has one context, and most contexts
+ * cover a single message, so batching needs the same context as the destination's previous traced
+ * message. */
 static bool may_batch_traced(ph_core* core, const struct outgoing* message) {
     struct path* const path = path_get(core, &message->to->id);
     if (path == NULL) {

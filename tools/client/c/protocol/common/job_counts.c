@@ -66,8 +66,8 @@ void count_rejected(struct job* job, uint64_t now) {
     }
 }
 
-/* A repeated call adds only the time since the previous call, so that the mean duration stays
- * correct. */
+/* A job may count as completed while its handler still runs. A later call for that job adds only
+ * the time since the previous call, so that the mean duration stays correct. */
 void count_completed(struct job* job, bool failed, uint64_t now) {
     if (!is_counted(job) || !job->count.is_running) {
         return;
@@ -116,7 +116,9 @@ void count_unwanted(const ph_core* core, struct job* job) {
     if (has_handler(core, job)) {
         const uint64_t running_for = core->now - min_u64(core->now, job->count.started_at);
         job->count.seen_for = (uint32_t)min_u64(running_for, UINT32_MAX);
-    } else { /* the core is not told when a C application frees a request without a reply */
+    } else {
+        /* No handler has the job. The core is not told when a C application frees a request without
+         * a reply, so a repeated call uses the time when the handler was last seen running. */
         count_end(job, false, is_first ? core->now : job->count.started_at + job->count.seen_for);
     }
 }

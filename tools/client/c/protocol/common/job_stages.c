@@ -2,14 +2,17 @@
 /* Tracks the stage of each accepted request, and computes the queue status for its caller. */
 #include "protocol/common/common.h"
 
-/* The queue status reports a request only after it has been queued for this long. If a handler is
- * free, the request starts sooner. */
+/* ACKs tell a caller that its request is queued only after the request has waited this long. If a
+ * handler is free, the request starts sooner. */
 static const uint64_t kQueued = 1 * MS;
-static const uint64_t kFastQueue = 1000 * MS;   /* replaces kQueued in a queue that moves fast */
-static const uint64_t kMissesLast = 60000 * MS; /* a longer gap resets queue_timeout.misses */
+/* Replaces kQueued while requests start at 1,000 per second or more. */
+static const uint64_t kFastQueue = 1000 * MS;
+/* The count of missed deadlines (queue_timeout.misses) restarts after this long without a miss. */
+static const uint64_t kMissesLast = 60000 * MS;
 
-/* Counts a missed deadline only if the request spent over half of its time limit in the queue,
- * since a queue timeout does not help a slow handler. */
+/* Counts a missed deadline towards a notice that advises the application to set a queue timeout. A
+ * request that has started counts only if it spent over half of its time limit in the queue, since
+ * a queue timeout does not help a slow handler. */
 static void note_missed_deadline(ph_core* core, const struct job* job) {
     struct queue_timeout* const state = &core->queue_timeout;
     if (job->stage == JOB_QUEUED ||
@@ -60,8 +63,9 @@ const struct job* queue_head(const struct sender* caller, unsigned account) {
     return list_is_empty(jobs) ? NULL : CONTAINER_OF(jobs->next, struct job, in_stage);
 }
 
-/* Whether requests start at 1,000 per second or more. Starts since the last periodic queue check
- * (`checked_at`) count too, since the ACKs of a burst are sent before the next check. */
+/* Whether queued requests start at 1,000 per second or more, according to either the last periodic
+ * measurement (at `checked_at`) or the starts since then. The latter matter because the ACKs for a
+ * burst of requests are sent before the next measurement. */
 static bool is_fast_queue(const struct backlog* all, uint64_t now) {
     return (all->moves_fast && now < all->checked_at + QUEUED_MS * MS) ||
            (all->started > 1 && all->started * MS >= now - all->checked_at);

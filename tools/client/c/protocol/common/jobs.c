@@ -5,9 +5,11 @@
 #include "protocol/common/common.h"
 
 enum {
-    AHEAD_BYTES_MAX = 8 << 20, /* reply bytes that a job may buffer ahead of its caller */
+    /* Limit on a job's buffered reply bytes while its handler may run ahead of a slow caller. */
+    AHEAD_BYTES_MAX = 8 << 20,
     TIDY_FIRST = 1024,
-    /* The oldest jobs are forgotten to keep the job count below this; they get no reply anyway. */
+    /* The oldest jobs are forgotten to keep the job count below this. The application is presumed
+     * never to reply to them. */
     JOBS_MAX = 800000,
 };
 
@@ -41,8 +43,9 @@ void job_drop_collected(ph_core* core, struct job* job) {
 }
 
 /* Once the caller's quota of reply bytes is used up, a streamed reply continues one part at a time.
- * A reply whose parts are concatenated is sent only when complete, so the caller's oldest such
- * reply must always continue, and so must a reply that blocks other callers. */
+ * If the caller accepts no parts, they are concatenated, and free no quota until the reply is
+ * complete. Such a reply therefore always continues if it is the caller's oldest, or if it blocks
+ * other callers (`runs_ahead`). */
 bool job_has_room(ph_core* core, const struct job* job) {
     if (job->caller != NULL && !job->takes_parts &&
         (job->runs_ahead || job->caller->owed.next == &job->owed)) {
@@ -82,7 +85,7 @@ void job_forget(ph_core* core, struct job* job) {
 
 void job_wake(ph_core* core, struct job* job) {
     list_remove(&job->blocked);
-    core->deliveries.has_room = true; /* for ph_reply_part() */
+    core->deliveries.has_room = true; /* wakes a blocked ph_reply_part() */
     if (job->watched) {
         const struct event_detail detail = {.key = job->key};
         job->watched = !core_event_with(core, &(ph_event){.kind = EVENT_JOB}, &detail);
@@ -103,8 +106,8 @@ void job_cancel(ph_core* core, struct job* job) {
     }
 }
 
-/* Whether the job of a basic caller, which has no deadline, may be forgotten. That is so if the job
- * is old and only stores the priority: a later reply is still sent, with normal priority. */
+/* Whether an old request of a basic client may be forgotten. Such a request has no deadline, and
+ * its job only stores the priority: a later reply is still sent, with normal priority. */
 static bool is_dispensable(const ph_core* core, const struct job* job, uint64_t now) {
     return !core->for_binding && !job->extended && job->collected == NULL &&
            now >= job->came_at + IDLE_TIMEOUT_MS * MS;
@@ -116,7 +119,8 @@ bool job_is_dropped(const ph_core* core, const struct job* job) {
 }
 
 /* Forgets finished jobs. A job that the application still holds is kept, so that a late reply is
- * dropped. A recalled job is kept for as long as its caller may repeat the recall. */
+ * dropped. A job that its caller has recalled (withdrawn before it started) is kept until its
+ * deadline, because the caller may retransmit the recall. */
 static void tidy(ph_core* core, uint64_t now) {
     struct arrivals* const all = &core->arrivals;
     for (struct link *at = all->jobs_by_age.next, *next; at != &all->jobs_by_age; at = next) {

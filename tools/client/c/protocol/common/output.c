@@ -28,7 +28,7 @@ bool output_frame(ph_core* core, const struct frame* frame) {
     output->used += bytes;
     write_header(frame, &core->id, header, at);
     uint8_t* tlvs = at + HEADER;
-    if (tag != 0) { /* ph_core_output() fills in the tag */
+    if (tag != 0) { /* reserve space for the authentication tag; ph_core_output() computes it */
         tlvs = begin_tlv(tlvs, TLV_TAG, TAG_BYTES) + TAG_BYTES;
     }
     write_bytes(tlvs, frame->tlvs, frame->tlv_bytes);
@@ -48,9 +48,12 @@ size_t ph_core_output(ph_core* core, const uint8_t** datagram) {
     }
     uint8_t* const next = out->bytes + out->taken;
     const size_t length = datagram_length(next);
-    next[6] &= (uint8_t)~SHARED; /* output_put_back() may have left this bit set */
-    /* Every `ack` frame renews or ends the router's agreement to put several frames in one
-     * datagram, so each registration, heartbeat and stats report repeats the offer. */
+    /* The flag SHARED may still be set if the host has returned this frame with
+     * output_put_back(). */
+    next[6] &= (uint8_t)~SHARED;
+    /* The router's agreement to put several frames in one datagram lasts only until its next `ack`
+     * frame. Each register, heartbeat and stats report therefore asks for it again
+     * (OFFERS_SHARING). */
     if (out->offers_sharing &&
         (next[3] == TYPE_REGISTER || next[3] == TYPE_HEARTBEAT || next[3] == TYPE_STATS_REPORT)) {
         const bool accepts = out->accepts_padding && next[3] != TYPE_REGISTER;

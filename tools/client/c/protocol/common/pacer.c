@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Paces the flows that lose frames on a shared link. Each flow has its own congestion window, but
- * that window has a minimum size, so many flows, or many agents, would overload a link for as long
- * as they send. The pacer counts no frames in flight, so a silent peer blocks no other flow. */
+/* Paces the agent's flows that lose frames on a shared link, at one common rate. Each flow has its
+ * own congestion window, but that window has a minimum size, so many flows, or many agents, would
+ * overload a link for as long as they send. The pacer limits only the rate, not the frames in
+ * flight, so a peer that sends no ACKs blocks no other flow. */
 #include "protocol/common/common.h"
 
 enum {
-    LOSING_FLOWS = 3, /* flows with losses that start the pacer; fewer rely on their own windows */
-    EVIDENCE = 8,     /* with fewer lost frames than this, the loss rate means little */
-    ROUND_FRAMES_MAX = 16, /* limit on the frames that one flow sends per round */
+    /* Pacing can start once this many flows lose frames. Fewer flows rely on their own congestion
+     * windows, unless they lose over two thirds of their frames. */
+    LOSING_FLOWS = 3,
+    EVIDENCE = 8, /* with fewer lost frames than this, the loss rate means little */
+    /* Limit on the frames that a flow sends before the next waiting flow is served. */
+    ROUND_FRAMES_MAX = 16,
     /* A flow is no longer paced after this many frames without loss or queueing delay, so that slow
      * peers do not hold back a fast one. */
     CLEAN_TO_LEAVE = 32,
@@ -15,15 +19,17 @@ enum {
     SMALL_WINDOW = 3,
 };
 
-/* The pacer stays active this long after a flow waited. */
+/* The pacer stays active for this long after it last made a flow wait. */
 static const uint64_t kLingers = 1000 * MS;
 static const uint64_t kMembership = 30000 * MS; /* a flow is paced this long after its last loss */
-/* This plus four RTTs without loss ends a series of losses. */
+/* The count of flows with losses (`losing_flows`) restarts after this time plus four RTTs without a
+ * loss, unless the pacer is active. */
 static const uint64_t kSeriesGap = 200 * MS;
 static const double kAckDelay = 1 * MS;
 static const double kCredit = 1 * MS; /* unused sending time that may be spent in one burst */
 static const double kWindowMin = 1.0 / 16, kPauseMax = 250 * MS;
-/* Multiplicative decrease and additive increase of the window, as for a single flow. */
+/* After a loss, the pacer's window (frames per RTT) is multiplied by kDecrease. Its additive
+ * increase is kIncrease frames per RTT. A single flow's congestion window uses the same values. */
 static const double kDecrease = 0.7, kIncrease = 0.5;
 static const double kFastIncrease = 0.25;
 /* Without queueing delay, a loss rate below this counts as random loss, not as congestion. */
@@ -105,18 +111,20 @@ void pacer_sample(ph_core* core, struct paced_flow* flow, double rtt, double lea
     }
     const bool is_queued = rtt > least + larger(MS, least / 8);
     flow->clean = is_queued ? 0 : flow->clean;
-    rtt = smaller(rtt, least + 300 * MS); /* a longer RTT comes from a paused peer */
+    /* Cap the sample: a longer RTT means that the peer has paused. */
+    rtt = smaller(rtt, least + 300 * MS);
     pacer->rtt += (rtt - pacer->rtt) / (pacer->rtt > 0 ? 4 : 1);
     pacer->queued += (is_queued - pacer->queued) / (pacer->window < 3 ? 2 : 4);
 }
 
-/* Grows the window for one delivered frame. A small window gets few ACKs, so its increment rises
- * with the number of frames since the last loss. */
+/* Grows the pacer's window (frames per RTT) for one ACKed frame. `delivered` is the number of
+ * frames delivered in about the last RTT. A small window gets few ACKs, so its increment rises with
+ * the number of frames since the last loss. */
 static void grow(struct pacer* pacer, double delivered) {
     const double window = pacer->window;
     const bool has_room = pacer->queued < 0.5;
     if (window > 2 * delivered + 1) {
-        return; /* the link does not carry this rate, and losses will show that soon */
+        return; /* the window is already over twice what the link delivers */
     }
     if (has_room && (pacer->slow_start || (window < SMALL_WINDOW && pacer->clean >= 3))) {
         pacer->window += smaller(window, 1);
@@ -140,8 +148,9 @@ static void release_if_clean(ph_core* core, struct paced_flow* flow) {
     }
 }
 
-/* Whether pacing is unnecessary: few flows lose frames, and the rate (`frames` per RTT) is high
- * enough for the flows' own windows to enforce. */
+/* Whether pacing is unnecessary: few flows lose frames, and the rate (`frames` per RTT) is not
+ * below the minimum of a flow's congestion window, so that the flows can keep to it by
+ * themselves. */
 static bool windows_suffice(const struct pacer* pacer,
                             const struct paced_flow* flow,
                             double frames) {
@@ -189,7 +198,8 @@ static void count_losing_flow(ph_core* core, struct paced_flow* flow) {
     flow->clean = 0;
 }
 
-/* Whether the windows of the flows cannot cope with the loss by themselves. */
+/* Whether the loss is so heavy, or affects so many flows, that the flows' own congestion windows
+ * cannot cope with it. */
 static bool is_overloaded(const struct pacer* pacer) {
     const bool has_evidence = pacer->lost_frames.frames >= EVIDENCE;
     const double lost = pacer->lost.frames, arrived = pacer->arrived.frames;

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Divides each limit among the tenants that use it, and a tenant's quota among its senders. Any
- * sender may use the first 15/16 of a limit. The last sixteenth is reserved for senders below their
- * quota, so the sender that holds the most is the first to wait. */
+/* Divides each resource limit (inbox space, handlers, reply bytes) among the tenants that use it,
+ * and a tenant's quota among its senders. Any sender may use the first 15/16 of a limit. The last
+ * sixteenth is reserved for senders below their quota, so the sender that holds the most is the
+ * first to wait. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
 
 enum {
     RESERVE = 16,
-    /* A sender may use 1/FLOOR of its quota even beyond the limit. Others may have filled the limit
-     * with messages that are acknowledged, and so cannot be dropped. */
+    /* A sender may use 1/FLOOR of its quota even if the total exceeds the limit. Other senders may
+     * have filled the limit with messages that this agent has already ACKed, and so cannot drop. */
     FLOOR = 64,
 };
 
@@ -91,8 +92,9 @@ bool quota_has_room(
     const size_t tenants = all->holders[kind] + (tenant->held[kind] == 0 ? 1 : 0);
     const size_t quota = mark / tenants / (tenant->holders[kind] + (held == 0 ? 1 : 0));
     const size_t tenant_quota = (limit - limit / RESERVE / 2) / tenants;
-    /* Fragmented messages that were admitted together may have exceeded the limit. That must not
-     * shut out another tenant, or the only other sender. */
+    /* The total can exceed the limit if several fragmented messages were admitted together. A
+     * bystander is still admitted up to twice the limit: a tenant that holds little or, with a
+     * single tenant, a new sender while only one other sender holds anything. */
     const bool is_bystander = tenants > 1 ? tenant->held[kind] < limit / RESERVE / tenants
                                           : held == 0 && tenant->holders[kind] == 1;
     return ((is_bystander ? total / 2 : total) < limit && held < quota &&

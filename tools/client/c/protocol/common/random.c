@@ -33,8 +33,9 @@ uint64_t siphash_word(const uint64_t key[2], uint64_t word) {
     return v[0] ^ v[1] ^ v[2] ^ v[3];
 }
 
-/* The host's random numbers are too slow for each frame, so they give only the SipHash key. Very
- * early in a boot the host may have none; the ids still differ from each other. */
+/* The operating system's random numbers are too slow to fetch for each frame, so they only give the
+ * key of a SipHash that generates the ids. Very early in a boot there may be no random numbers yet;
+ * the ids then still differ from each other. */
 uint64_t random_id(ph_core* core) {
     if (!core->has_random_key) {
         core->has_random_key =

@@ -7,10 +7,12 @@
 enum {
     BATCH_BYTES_MAX = 512 << 10,
     BATCH_REQUESTS_MAX = 32,
-    MANY_SENDERS = 8, /* look up tenants when this many senders wait: they may all belong to one */
-    BATCH_US = 500,   /* target time for the application to process one batch */
-    /* Without a backlog, the time between two batches may be idle time, so the batch size shrinks
-     * only if that time exceeds this. */
+    /* Once this many senders have queued messages, the router is asked for their tenants. The
+     * senders may all belong to one tenant, which must not get a turn for each. */
+    MANY_SENDERS = 8,
+    BATCH_US = 500, /* target time for the application to process one batch */
+    /* If the previous batch emptied the inbox, the time until the next batch may be idle time
+     * rather than processing time. The batch size then shrinks only if that time exceeds this. */
     PAUSE_US = 10000,
 };
 
@@ -23,8 +25,9 @@ void inbox_open(struct inbox* inbox) {
     }
 }
 
-/* `capability` is empty for a message to the agent's id. If no handler serves such messages, they
- * get their own account, so that they block no handlers while they are unread. */
+/* Returns the inbox queue (account) for a message. `capability` is empty for a message to the
+ * agent's id. If no handler serves such messages, they go to FOR_RECEIVE, which has its own limits,
+ * so that they block no handlers while they are unread. */
 static unsigned account_of(const struct inbox* inbox, const char* capability) {
     return inbox->handlers_max != SIZE_MAX && !inbox->serves_id && capability[0] == 0
                ? FOR_RECEIVE
@@ -57,8 +60,8 @@ static void join_round(ph_core* core, struct sender* sender, unsigned account) {
     core->quotas.contended |= ++all->senders >= MANY_SENDERS;
 }
 
-/* Removes `member`. If `served` is another member, it remains set, because in_order() must still
- * move that member to the end of the list. */
+/* Removes a sender or tenant from a round robin. `served`, the entry served last, is cleared only
+ * if it is the removed entry; otherwise in_order() must still move it to the end of the list. */
 static void leave_round_robin(struct round_robin* round_robin, struct link* member) {
     list_remove(member);
     round_robin->served = round_robin->served != member ? round_robin->served : NULL;
@@ -110,8 +113,8 @@ void inbox_add(ph_core* core, struct sender* sender, struct stored_list* message
 }
 
 /* An application without a handler limit that has found ph_fd() readable must still find a message,
- * so the last message is not removed. A handover is exempt: it removes several messages at once,
- * and the application that starts it knows that. */
+ * so the inbox's last message is not removed. The exception is a handover of conversations to other
+ * providers: an application that starts one expects its queued messages to disappear. */
 bool inbox_may_remove(const ph_core* core, const struct job* job) {
     const struct inbox* const inbox = &core->inbox;
     return !inbox->is_polled || inbox->handlers_max != SIZE_MAX || core->handover.is_active ||
@@ -144,8 +147,8 @@ static bool asks_for_parts(const struct stored* stored) {
     return stored->block->job != NULL && stored->block->job->takes_parts;
 }
 
-/* Whether routers have removed the caller, perhaps for a revoked secret. Its requests wait until a
- * frame from it arrives, or until they fail because the caller is absent. */
+/* Whether routers have removed the caller's registration, perhaps because its secret was revoked.
+ * Its queued requests do not start until a frame from it arrives, and fail if it stays absent. */
 static bool is_removed(const ph_core* core, const struct sender* caller) {
     const struct path* const path = path_of(caller);
     return path->code == PH_UNKNOWN_AGENT && path->denied_at != NEVER && !path->unreachable &&
@@ -233,16 +236,16 @@ static size_t batch_size(ph_core* core, unsigned account, uint64_t now) {
     return is_near ? 1 : all->batch;
 }
 
-/* Returns how many messages from `first` on are adjacent in their block and can be taken together,
- * without inspecting each. At least 1. */
+/* Returns how many messages, starting at `first`, are adjacent in their block's array and can be
+ * taken from the inbox together without inspecting each. At least 1. */
 static size_t row_from(const struct stored* first) {
     const size_t place = (size_t)(first - first->block->stored);
     return place < first->block->in_a_row ? first->block->in_a_row - place : 1;
 }
 
-/* Marks the request as started, and returns whether it must be the last of its batch. A request in
- * a batch cannot move to another provider, so none may wait behind a slow handler, or behind the
- * handler of a stream, which may block. */
+/* Marks the request as started, and returns whether it must end the batch that the application is
+ * taking. A request in a batch can no longer move to another provider, so it must not wait behind a
+ * slow handler, or behind the handler of a streamed reply, which may block. */
 static bool start_request(ph_core* core, const struct stored* request, uint64_t now) {
     struct job* const job = request->block->job;
     if (job == NULL || job->stage != JOB_QUEUED) {

@@ -2,25 +2,30 @@
 /* Schedules heartbeats, and the retransmissions of requests to the router. Times are in
  * microseconds.
  *
- * A busy router advertises a longer heartbeat interval. An idle agent uses that interval between
- * heartbeats, and also backs off up to it while its routers are silent. Activity ends such a wait
- * at once. */
+ * A router with many agents advertises a longer heartbeat interval. An idle agent uses that
+ * interval between heartbeats. While its routers do not respond, it also backs off its
+ * retransmissions up to that interval. Any message activity ends these longer waits at once. */
 #include "protocol/common/common.h"
 #include "protocol/registration/registration.h"
 
 enum { HELD_TRIES = 10, UPDATE_TRIES = 7 };
 
-static const uint64_t kHeartbeat = 1000 * MS; /* heartbeat interval; detects a restart soon */
-static const uint64_t kIdleMax = 15000 * MS;  /* cap on the interval that a router advertises */
-/* An agent becomes idle this long after its last activity. */
+/* The heartbeat interval of an active agent. It is short, so that a router's restart is noticed
+ * soon. */
+static const uint64_t kHeartbeat = 1000 * MS;
+/* Cap on the heartbeat interval that a router advertises for idle agents. */
+static const uint64_t kIdleMax = 15000 * MS;
+/* An agent counts as idle once it has sent, received and handled no message for this long. */
 static const uint64_t kWork = 3000 * MS;
-/* Initial and maximum wait for a response. The wait doubles each time all routers are silent. */
+/* Initial and maximum wait for a router's response. The wait doubles each time that all routers in
+ * the list have been tried without a response. */
 static const uint64_t kTry = TRY_MS * MS, kTryMax = 1000 * MS;
-/* For kRestart after a router has announced its shutdown, it is polled every kRestartTry, so that
- * the agent reconnects soon after a restart. */
+/* After a router has announced its shutdown, the agent polls it every kRestartTry for a period of
+ * kRestart, so that the agent reconnects soon after the router restarts. */
 static const uint64_t kRestart = 10000 * MS, kRestartTry = 100 * MS;
-/* Rate limits for `conflict` errors: the minimum interval between the heartbeats that they trigger,
- * and between notifications of the application. */
+/* Rate limits for `conflict` errors, which say that another endpoint claims this agent's id: the
+ * minimum interval between the heartbeats that they trigger, and between notifications of the
+ * application. */
 static const uint64_t kConflictHeartbeat = 100 * MS, kConflictNotice = 1000 * MS;
 static const uint64_t kQueueMemory = 5000 * MS;
 static const uint64_t kResponseSlack = 20 * MS; /* extra response delay on a loaded host */
@@ -92,8 +97,9 @@ uint64_t schedule_plan_beat(ph_core* core, bool may_idle, uint64_t now) {
     return may_idle ? schedule_next_beat(core, now) : schedule->beat_at;
 }
 
-/* An idle agent's heartbeats follow a fixed grid instead of the `ack` frames. A router that
- * responds to many agents at once after a pause therefore does not synchronize them. */
+/* An idle agent sends its heartbeats at fixed times, one interval apart, regardless of when `ack`
+ * frames arrive. Otherwise a router that responds to many agents at once after a pause would
+ * synchronize their heartbeats. */
 uint64_t schedule_next_beat(ph_core* core, uint64_t now) {
     struct heartbeat_schedule* const schedule = &core->registration.schedule;
     if (!waits_longer(schedule, now)) {
@@ -127,10 +133,11 @@ static bool is_router_busy(const struct registration* r) {
     return r->schedule.told > kHeartbeat || r->retry_after.refusal != PH_OK;
 }
 
-/* Sending HELD_TRIES copies takes 2.5 s. A register that only updates a session gets fewer copies:
- * the router does not probe the id's holder for an update, and a dead router must be detected as
- * soon as with heartbeats. An agent without a key sends an update only TRIES times, because no
- * cookie has shown that the router was alive after the last heartbeat. */
+/* HELD_TRIES copies take 2.5 s, which outlasts the 1.5 s for which a router may delay its response
+ * while it probes the id's current holder. The router does not probe if the agent is already
+ * registered there. Such an update gets fewer copies, so that a dead router is detected as soon as
+ * with heartbeats. An agent without a key sends an update only TRIES times, because it gets no
+ * cookie that would show that the router was alive after the last heartbeat. */
 unsigned schedule_held_tries(const ph_core* core) {
     if (is_router_busy(&core->registration)) {
         return TRIES;
@@ -165,8 +172,9 @@ uint64_t schedule_plan_refused(ph_core* core, uint64_t now) {
     return now + jitter(core, pause_of(&core->registration.schedule, REFUSED_MS * MS, now));
 }
 
-/* Marks the link as congested while the RTT is QUEUE_DELAY_MS above the base RTT. The base drifts
- * upwards, so that a longer route does not count as queueing for ever. */
+/* Marks the link as congested for kQueueMemory if the RTT exceeds the base (minimum) RTT by over
+ * QUEUE_DELAY_MS. The base drifts upwards, so that a longer route does not count as queueing for
+ * ever. */
 static void detect_queue(struct heartbeat_schedule* schedule, uint64_t now) {
     const uint64_t base = schedule->base_rtt, rtt = max_u64(schedule->rtt, 1);
     schedule->base_rtt = base == 0 || rtt < base ? rtt : base + (rtt - base) / 128;

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Changes of the offers, from the application's call until the router's response.
  *
- * Changes are numbered, and a registration includes all changes up to some number. A refusal may
- * not say whether it concerns a change or the agent, so the next registration carries no change. If
- * the router accepts that registration, the changes are retried in smaller groups until a single
- * change is refused. */
+ * Changes are numbered, and a registration includes all changes up to some number. A router's
+ * refusal may leave open whether it refuses a change or the agent itself. To find out, the next
+ * registration carries no change. If the router accepts that registration, the changes are retried
+ * in smaller groups until a single change is refused. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
@@ -20,7 +20,8 @@ static void copy_offers(struct offer_list* to, const struct offer_list* from) {
     to->count = from->count;
 }
 
-/* Whether the log has every pending change. If not, they succeed or fail together. */
+/* Whether the change log holds every pending offer change. If it does not, the changes cannot be
+ * retried separately, and succeed or fail together. */
 static bool has_complete_log(const struct offer_changes* changes) {
     return changes->logged == changes->made - changes->resolved;
 }
@@ -33,7 +34,8 @@ static void keep_latest_changes(struct offer_changes* changes, uint64_t count) {
     }
 }
 
-/* Sets the list to the accepted offers with the pending changes up to `last`. */
+/* Sets `list` to the offers that the router has accepted, then applies the pending changes up to
+ * the change number `last`. */
 static void replay_changes(const struct offers* offers, uint64_t last, struct offer_list* list) {
     copy_offers(list, &offers->accepted);
     for (size_t i = 0; i < last - offers->changes.resolved; ++i) {
@@ -174,7 +176,9 @@ bool changes_refused(ph_core* core, const struct frame* error, uint64_t now) {
         return false;
     }
     const bool is_retry = changes->refused > changes->resolved && has_session(&core->registration);
-    /* A series of refusals must not keep the agent from renewing its lease. */
+    /* Decide whether the next register leaves out the pending changes. It does so whenever a
+     * heartbeat is due, so that a series of refused changes cannot keep the agent from renewing its
+     * lease. */
     changes->are_withheld = !is_retry || now >= core->registration.schedule.beat_at;
     changes->group = (count + 1) / 2;
     const bool may_concern_agent = error->performative == PH_UNAUTHORISED ||

@@ -9,8 +9,8 @@
 
 enum { TLV_AGENT_NAME = 32, TLV_LOAD = 35, TLV_OFFER, TLV_PATTERN, TLV_SESSION = 41, GLOB = 0 };
 
-/* Slots in the cache that maps capability ids to names, for patterns. After an eviction, the sender
- * is asked for the name again. */
+/* The size of the cache that maps capability ids to names, which is needed to match frames against
+ * pattern offers. After an eviction, the sender is asked for the name again. */
 enum { ASKED_NAMES = 1024 };
 
 enum { TLV_ANNOUNCED = 71, ANNOUNCED_MAX = 63 };
@@ -251,8 +251,8 @@ bool offers_withdrawn(const struct offers* offers, const char* name) {
              (offers_cover(&offers->accepted, name) || offers_cover(&offers->sent, name)));
 }
 
-/* The capability that a frame to the agent's id names. Returns "" if it names none, and NULL if the
- * name is malformed or not offered. */
+/* For a frame addressed to the agent's id, returns the capability name in its TLV_NAME. Returns ""
+ * if there is none, and NULL if the name is malformed or not offered. */
 static const char* name_said(struct offers* offers, const struct frame* frame) {
     size_t length = 0;
     const char* const said =
@@ -293,8 +293,8 @@ const char* offers_name_of(ph_core* core, const struct frame* frame) {
     const char* const said =
         (const char*)tlv_find(frame->tlvs, frame->tlv_bytes, TLV_NAME, &length);
     if (!same_id(&asked->id, &frame->to) && said != NULL && is_name(said, length)) {
-        /* Routers apply policies by destination id, so the name counts only if it yields that
-         * id. */
+        /* Cache the name under the id that is derived from it. The name is then accepted only if
+         * that id is the frame's destination, by which routers apply their policies. */
         *write_bytes(asked->name, said, length) = 0;
         asked->id = ph_to_all(asked->name).id;
     }

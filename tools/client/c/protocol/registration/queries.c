@@ -6,16 +6,21 @@
 #include "protocol/registration/registration.h"
 
 enum {
-    /* The payload length to which a query is padded. It limits the length of the response. */
+    /* The payload length to which a query is padded. A router's response is never longer than the
+     * query, so this is the size of one page of the result. */
     PAGE_BYTES = 1024,
-    SMALL_PAGE_BYTES = DATAGRAM_MIN - HEADER, /* after a query was lost or too large */
-    /* The maximum number of searches that share a query. Each adds a candidate provider to the
-     * query; that many fit SMALL_PAGE_BYTES even with the longest capability name. */
+    /* The page size after a query got no response, or the error too-large. */
+    SMALL_PAGE_BYTES = DATAGRAM_MIN - HEADER,
+    /* The maximum number of searches (for the provider that has an unacknowledged message) that
+     * share one query. Each search adds 12 bytes to the query; this many fit in SMALL_PAGE_BYTES
+     * even with the longest capability name. */
     CANDIDATES_MAX = 16,
 };
 
-/* Writes the candidate of each search for a message: the provider that has responded with "not
- * seen". If the router would have selected a different provider, it lists all providers. */
+/* Writes TLV_FORMERS for the searches that share this query. A search looks for the provider that
+ * has an unacknowledged message. Each entry has the message's conversation id, and a hash of the
+ * provider that has responded with "not seen". If the router would have selected a different
+ * provider for that conversation, it lists all providers. */
 static uint8_t* write_formers_tlv(const struct query* query, uint8_t* tlv) {
     uint8_t value[CANDIDATES_MAX * 12];
     uint8_t* end = value;
@@ -31,8 +36,8 @@ static uint8_t* write_formers_tlv(const struct query* query, uint8_t* tlv) {
     return write_bytes(begin_tlv(tlv, TLV_FORMERS, bytes), value, bytes);
 }
 
-/* The padded payload length of a query. Most feeds have few subscribers or none, so their first
- * page is short. */
+/* The padded payload length of a query, which limits the length of the response. A query for
+ * pub/sub subscribers asks for a short first page, because most capabilities have few or none. */
 static size_t page_bytes(const struct query* query) {
     const size_t most = query->small ? SMALL_PAGE_BYTES : PAGE_BYTES;
     return query->first_page_bytes != 0 && query_message_id(query) == 0

@@ -2,16 +2,21 @@
 /* Tells a subscriber that it may have missed pub/sub messages. A publisher cannot tell an
  * unreachable subscriber from a dead one, and may close before the subscriber is reachable again.
  * The subscriber therefore notifies its application of each outage in which a publisher may have
- * presumed it dead. The limits here must not exceed the waits in feeds/feed_list.c. */
+ * presumed it dead. The outage thresholds here must not exceed the times for which a publisher
+ * waits for a subscriber (feeds/feed_list.c). */
 #include "protocol/common/common.h"
 #include "protocol/registration/registration.h"
 
 static const uint64_t kHeartbeatGap = 3000 * MS;
-/* A restarted router's tables have converged after this time. */
+/* A gap of this length between `ack` frames counts as an outage if the agent had to register again.
+ * A restarted router's tables have converged after this time, so publishers stop waiting. */
 static const uint64_t kRegisterGap = 2500 * MS;
-/* Delay before an outage is reported, so that all routers list the agent again by then. */
+/* Delay before the application is told of an outage, so that all routers list the agent as a
+ * subscriber again by then. */
 static const uint64_t kNoticeDelay = 1000 * MS;
-static const uint64_t kNoticeDuplicates = 2250 * MS; /* a router sends its notice several times */
+/* A router sends its outage notice several times. For this long after an outage was noted, further
+ * notices are ignored. */
+static const uint64_t kNoticeDuplicates = 2250 * MS;
 
 static void note_outage(ph_core* core, uint64_t now) {
     struct reachability* const state = &core->registration.reachability;
@@ -27,10 +32,11 @@ static uint64_t gap_limit(const struct registration* r,
                           const struct frame* router_ack,
                           uint8_t asked) {
     if (asked == TYPE_REGISTER && r->returning) {
-        /* A router that refuses an agent has deregistered it. */
+        /* A router that refused the agent has also deregistered it, so any gap is an outage. */
         return r->refusal != PH_OK ? 0 : min_u64(kRegisterGap, r->schedule.lease);
     }
-    /* A busy router expects long gaps. It sends a notice if it has listed the agent as silent. */
+    /* A router with many agents advertises a longer heartbeat interval, so long gaps are normal
+     * there. That router sends an outage notice if it has listed the agent as unresponsive. */
     const bool is_busy = asked == TYPE_HEARTBEAT ? payload_tlv(router_ack, TLV_HEARTBEAT, 4) != NULL
                                                  : r->schedule.told != 0;
     return is_busy ? NEVER : kHeartbeatGap;
@@ -46,9 +52,11 @@ static uint64_t take_suspended_time(struct reachability* state) {
                : 0;
 }
 
-/* Whether the router has dropped the agent's registration without restarting. A restart does not
- * count, because publishers wait for subscribers after it. All `ack` frames of a session carry the
- * same TLV_OUTAGES, in case the first frame is lost. */
+/* Whether the router dropped the agent's registration without restarting. TLV_OUTAGES is the
+ * router's uptime in ms when it registered the agent anew; an uptime below `gap`, the time without
+ * `ack` frames, shows a restart. A restart does not count, because publishers wait for subscribers
+ * after it. The router repeats the value in case an `ack` frame is lost, so only a new value
+ * counts. */
 static bool take_removal(struct reachability* state, const struct frame* router_ack, uint64_t gap) {
     const uint8_t* const uptime = payload_tlv(router_ack, TLV_OUTAGES, 4);
     if (uptime == NULL || read32(uptime) == state->unknown_until_ms) {
@@ -58,7 +66,8 @@ static bool take_removal(struct reachability* state, const struct frame* router_
     return (uint64_t)state->unknown_until_ms * MS >= gap;
 }
 
-/* Returns whether an operator's drain has ended, during which publishers skipped the agent. */
+/* Returns whether this `ack` frame ends a period in which an operator had drained the agent at the
+ * router. Publishers skip a drained agent. */
 static bool take_drain(ph_core* core, const struct frame* router_ack) {
     const bool was_drained = core->slots.is_drained;
     core->slots.is_drained = has_tlv(router_ack, TLV_DRAINED);
@@ -74,8 +83,9 @@ void reachability_take_router_ack(ph_core* core,
     const uint64_t gap =
         now - min_u64(now, r->schedule.renewed_at + r->schedule.rtt) + take_suspended_time(state);
     const bool was_removed = take_removal(state, router_ack, gap);
-    /* The router sends a notice when an operator ends a drain, but not when a failover has ended
-     * it. */
+    /* An agent that an operator has drained misses pub/sub messages. The router sends an outage
+     * notice when the operator ends the drain, but a drain that ends through a failover must be
+     * detected here. */
     const bool drain_has_ended =
         take_drain(core, router_ack) && asked == TYPE_REGISTER && now >= state->duplicates_until;
     if (r->state == PH_NEW) {

@@ -8,8 +8,9 @@
 
 enum {
     TLV_AGE = 52,
-    COOKIES_MAX = 12, /* cookies echoed per request; each retransmission may fetch a new cookie */
-    DELAYS_MAX = 4,   /* consecutive temporary refusals before the next router is tried */
+    /* Limit on the cookies echoed for one request. Each retransmission may fetch a new cookie. */
+    COOKIES_MAX = 12,
+    DELAYS_MAX = 4, /* consecutive temporary refusals before the next router is tried */
     NARROW_BYTES = DATAGRAM_MIN - HEADER, /* largest payload that fits any path */
 };
 
@@ -23,9 +24,10 @@ static const uint64_t kOthersBack = 2000 * MS;
 
 /* How long a closing provider looks for a router to deregister at. */
 static const uint64_t kLeaving = 4000 * MS;
-/* The wait between a new session and its deregistration, so that other routers learn of it. */
+/* A closing provider that has just registered again waits this long before it deregisters, so that
+ * the other routers learn of the new session first. */
 static const uint64_t kLastSession = 50 * MS;
-/* How long after a move the previous router may still have the agent's old session. */
+/* How long after a change of routers the previous router may still have the agent's old session. */
 static const uint64_t kOldSession = 2500 * MS;
 
 /* Whether this is a closing provider whose deregistration must reach a router. Callers keep waiting
@@ -35,8 +37,9 @@ static bool must_reach_router(const struct registration* r) {
     return r->leave_by != 0 && r->leave_by != NEVER;
 }
 
-/* Whether the routers have been silent for so long that one of them may have restarted, and ended
- * its kSettle period, while no agent could reach it. */
+/* Whether no router has responded for so long that one may have restarted unnoticed. If agents
+ * could not reach it for kSettle, it would treat its tables as complete although they have not
+ * registered again. */
 static bool is_long_lost(const struct registration* r, uint64_t now) {
     return r->state == PH_LOST && r->refusal == PH_OK &&
            now >= add_saturating(r->schedule.renewed_at, kSettle);
@@ -44,24 +47,28 @@ static bool is_long_lost(const struct registration* r, uint64_t now) {
 
 static bool may_be_held(const ph_core* core) {
     const struct registration* const r = &core->registration;
-    /* An agent without a key gets no cookie, so it cannot tell whether the router is there. */
+    /* A router may delay its response to a register while it probes the id's current holder. A
+     * cookie shows that the router is alive. An agent without a key gets no cookie, so it assumes a
+     * delay until all routers have failed to respond. */
     return r->asked == TYPE_REGISTER &&
            (has_key(&core->identity) ? has_cookie(&core->identity)
                                      : r->schedule.silent < r->routers);
 }
 
-/* Whether router checks are enabled. They need a key: without one, an agent cannot be sure that
- * another router accepts it. */
+/* Whether the agent may test other routers with hellos, to decide whether to move there. That needs
+ * a key: without one, an agent cannot be sure that another router accepts it. */
 static bool may_try_others(const ph_core* core) {
     return core->registration.may_try && has_key(&core->identity);
 }
 
-/* Whether the current register only adds offers to those of an earlier register. */
+/* Whether the current register frame adds offers (TLV_ADDS) instead of replacing the earlier
+ * ones. */
 static bool adds_offers(const struct registration* r) {
     return r->tlv_bytes != 0 && r->tlvs[0] == TLV_ADDS;
 }
 
-/* Whether the current register is a later frame of a registration that replaces all offers. */
+/* Whether the current register frame continues a full registration whose offers did not fit in one
+ * frame. */
 static bool continues_offers(const struct registration* r) {
     return adds_offers(r) && !r->only_adds;
 }
@@ -70,15 +77,16 @@ static bool may_beat(const struct registration* r) {
     return r->state == PH_REGISTERED && !(r->retry_after.waits && r->returning);
 }
 
-/* Whether the agent should try its other routers rather than wait for a full router's retry
- * time. */
+/* Whether the agent should try its other routers, rather than wait for the retry time that an
+ * overloaded or rate-limiting router has given. */
 static bool needs_router(const struct registration* r, uint64_t now) {
     return r->routers > 1 && !may_beat(r) &&
            (r->state != PH_REGISTERED || !schedule_is_idle(&r->schedule, now));
 }
 
-/* How many copies of the outstanding request are sent to one router. The number is halved once all
- * routers have been silent, so that the longer waits do not keep the agent from the others. */
+/* How many copies of the outstanding request are sent to one router. Once all routers have failed
+ * to respond, the waits between copies grow. The number is then halved, so that the agent still
+ * reaches the next router soon. */
 static unsigned tries_max(const ph_core* core) {
     const struct registration* const r = &core->registration;
     if (r->is_checking) {
@@ -107,7 +115,8 @@ static void changed(ph_core* core, ph_state state, ph_error error) {
         return;
     }
     r->state = state;
-    if (ends) { /* the core ends all calls before it notifies the application */
+    if (ends) {
+        /* No event yet: the core first ends all calls, and then notifies the application. */
         r->end_error = error;
         if (r->is_deregister_postponed) {
             identity_notify(&core->identity,
@@ -148,8 +157,9 @@ static uint8_t* write_age(struct registration* r, uint64_t now) {
     return write32(begin_tlv(r->tlvs, TLV_AGE, 4), (uint32_t)min_u64(age_ms, UINT32_MAX));
 }
 
-/* Whether the process that now holds the id started before this process. If so, the holder has only
- * reclaimed its id, as it does after its router was silent. The margin allows for rounding and
+/* Whether the process that now holds this agent's id started before this process, according to
+ * TLV_AGE in the router's error. If so, that process is no replacement for this one: it has only
+ * registered again, as it does after an outage of its router. The margin allows for rounding and
  * clock drift. */
 static bool is_holder_older(const struct registration* r, const struct frame* error, uint64_t now) {
     const uint64_t own = now - r->opened_at;
@@ -193,8 +203,9 @@ static void ask(ph_core* core, uint8_t type, uint64_t now) {
     try_again(core, now);
 }
 
-/* Appends as many offers as fit the register. With `announces`, it also announces the rest, so that
- * the router keeps them until later frames add them. */
+/* Appends as many offers as fit in the register frame. With `announces`, it also appends hashes of
+ * the remaining offers, so that the router keeps those offers until later frames send them in
+ * full. */
 static void write_offers(ph_core* core, uint8_t* at, bool announces) {
     struct registration* const r = &core->registration;
     const struct offer_list* const list = &core->offers.sent;
@@ -215,7 +226,9 @@ static void end_router_check(struct registration* r) {
     if (r->is_checking) {
         r->is_checking = r->moving = false;
         r->router = r->joined;
-        r->epoch += r->returning; /* the checked router may have accepted a register */
+        /* If the checked router was sent a register, it may have accepted it. A higher epoch
+         * outranks that session. */
+        r->epoch += r->returning;
     }
 }
 
@@ -223,10 +236,11 @@ static bool may_have_old_session(const struct registration* r, uint64_t now) {
     return r->joined_at != 0 && now < r->joined_at + kOldSession;
 }
 
-/* Decides whether a register says that the agent is draining. After a move to another router, the
- * old, non-draining session would outrank a draining session until its lease expires. A closing
- * agent refuses new work by itself, so after a move it defers announcing the drain. Any other agent
- * defers that only if it has had to register again since the move. */
+/* Decides whether a register says that the agent is draining. Routers prefer a non-draining
+ * session, so after a change of routers the old session would outrank a draining one until its
+ * lease expires. A closing agent refuses new work by itself, so it defers announcing the drain
+ * while an old session may exist. Any other agent defers it only if it has had to register again in
+ * that time. */
 static enum drain_notice choose_drain_notice(const ph_core* core, uint64_t now) {
     const struct registration* const r = &core->registration;
     if (!core->offers.draining || r->leave_by != 0) {
@@ -268,7 +282,8 @@ static void send_register(ph_core* core, uint64_t now) {
 }
 
 void registration_start(ph_core* core, uint64_t now) {
-    /* A late `ack` frame for a heartbeat must not cancel this registration. */
+    /* Forget the overdue heartbeat, so that its late `ack` frame cannot cancel this
+     * registration. */
     core->registration.slow_link.heartbeat = 0;
     send_register(core, now);
 }
@@ -303,8 +318,9 @@ void registration_check(ph_core* core, uint64_t now) {
     }
 }
 
-/* Called after an UNSETTLED error, as the router may lack routes. Sends a heartbeat, whose `ack`
- * frame says whether the router is cut off. */
+/* Called after a router's error with the flag UNSETTLED, which says that the router may lack
+ * routes. Sends a heartbeat, whose `ack` frame says whether the router is cut off from the other
+ * routers. */
 void registration_check_routes(ph_core* core, uint64_t now) {
     const struct registration* const r = &core->registration;
     if (r->routers > 1 && r->asked == 0 &&
@@ -318,7 +334,9 @@ static void deregister(ph_core* core, uint64_t now) {
     stats_flush(core);
     if (must_reach_router(r) && r->drain == DRAIN_ANNOUNCED && may_have_old_session(r, now)) {
         r->drain = DRAIN_NONE;
-        registration_start(core, now); /* only a non-draining session replaces the old session */
+        /* The previous router may still have a session, which only a non-draining session replaces.
+         * Register as non-draining before deregistering. */
+        registration_start(core, now);
         return;
     }
     r->tlv_bytes = r->delays = 0;
@@ -357,7 +375,9 @@ void registration_end(ph_core* core, uint64_t now) {
         r->next_at = r->joined_at + kLastSession;
         return;
     }
-    if (r->moving && r->state == PH_REGISTERED) { /* the old router has the registration */
+    /* During a change of routers, deregister at the old router, which still has the
+     * registration. */
+    if (r->moving && r->state == PH_REGISTERED) {
         r->router = r->joined;
         r->moving = false;
     }
@@ -394,8 +414,10 @@ static void next_router(ph_core* core, bool may_be_slow, uint64_t now) {
     ++r->schedule.silent;
     retry_after_cancel(&r->retry_after, r->router);
     r->refusals = 0;
-    /* Split registers into small frames from now on if a large register was lost. But if a large
-     * register has got through before, an update is first tried unsplit at the next router. */
+    /* If a large register got no response, the path may drop large datagrams, so split registers
+     * into small frames from now on. Exception: if a large register has got through before, an
+     * outage is more likely, and an update of the offers is first tried unsplit at the next
+     * router. */
     r->narrow |=
         r->request_bytes > NARROW_BYTES && !(r->has_wide_path && has_session(r) && r->routers > 1);
     if (r->state == PH_REGISTERED && !(may_be_slow && slow_link_suspect(core, now))) {
@@ -423,7 +445,8 @@ static void give_up_router_check(ph_core* core, uint64_t retry_at, uint64_t now)
         router_check_failed(&r->router_checks, now);
     }
     if (r->returning && (retry_at == 0 || r->tries > 1)) {
-        /* The checked router may have accepted one copy of the register. */
+        /* The checked router may have accepted a copy of the register, so register again at the
+         * agent's own router. */
         registration_start(core, now);
         return;
     }
@@ -482,7 +505,9 @@ static void handle_timer(ph_core* core, uint64_t now) {
             registration_start(core, now);
         }
     } else if (r->tries == 0 && register_lacks_changes(core)) {
-        registration_start(core, now); /* the offer that was refused may have been withdrawn */
+        /* A refused register is due to be resent, but the offers have changed since. Build a new
+         * one: the refused offer may have been withdrawn. */
+        registration_start(core, now);
     } else if (r->tries < tries_max(core)) {
         try_again(core, now);
     } else if (r->is_checking) {
@@ -513,8 +538,8 @@ uint64_t registration_due(ph_core* core, uint64_t now) {
         send_request(core);
         r->schedule.retransmitted_at = now;
     }
-    /* An offer change never replaces an outstanding request, because that request's timer detects a
-     * dead router. */
+    /* Offer changes wait until no request to the router is outstanding. Replacing that request
+     * would reset the timer that detects a dead router. */
     if (has_pending_changes(&core->offers) && r->asked == 0 && has_session(r) && r->leave_by == 0 &&
         now < r->next_at) {
         register_changes(core, now);
@@ -522,7 +547,8 @@ uint64_t registration_due(ph_core* core, uint64_t now) {
     return min_u64(next_due(r), slow_link_copy_at(r, now));
 }
 
-/* Sends a heartbeat to show the router that this agent, which holds the id, is alive. */
+/* Another endpoint claims this agent's id. Sends a heartbeat to show the router that this agent is
+ * alive, and notifies the application. */
 void registration_conflict(ph_core* core, const struct frame* frame, uint64_t now) {
     struct registration* const r = &core->registration;
     if (r->state != PH_REGISTERED) {
@@ -546,7 +572,9 @@ static void return_cookie(ph_core* core, const struct frame* frame, uint64_t now
         return;
     }
     if (r->cookies == 0 && !adds_offers(r) && register_lacks_changes(core)) {
-        write_first_register(core, now); /* so the new changes need no separate handshake */
+        /* Include the latest offer changes now, so that they need no cookie handshake of their
+         * own. */
+        write_first_register(core, now);
     }
     encode_request(core, now);
     if (++r->cookies == 1) {
@@ -578,8 +606,9 @@ static void retransmit_at(struct registration* r, uint8_t asked, uint64_t at) {
     r->next_at = at;
 }
 
-/* Handles the response to a deregister. If a full router gives a retry time, the deregister is
- * resent then, unless that is kLeaving or more after closing began. */
+/* Handles the response to a deregister. `retry_at` is the retry time that an overloaded router has
+ * given, or 0. The deregister is resent then, unless that is kLeaving or more after closing
+ * began. */
 static void deregistered(ph_core* core,
                          const struct frame* frame,
                          uint64_t retry_at,
@@ -588,11 +617,13 @@ static void deregistered(ph_core* core,
     r->is_deregister_postponed = frame->type == TYPE_ERROR && is_for_a_while(frame->performative);
     if (frame->type == TYPE_ERROR && frame->performative == PH_UNKNOWN_AGENT &&
         must_reach_router(r)) {
-        heartbeat(core, now); /* the response shows whether another process has the id */
+        /* The router does not know the agent. Its response to a heartbeat shows whether another
+         * process has taken the id. */
+        heartbeat(core, now);
     } else if (frame->type == TYPE_ACK && must_reach_router(r) && r->routers > 1 &&
                has_key(&core->identity)) {
-        /* A response to this hello shows that the router lived long enough to tell the other
-         * routers about the deregistration. */
+        /* Send a hello after a short delay. A response shows that the router lived long enough to
+         * tell the other routers about the deregistration. */
         r->schedule.busy_at = NEVER;
         retransmit_at(r, TYPE_HELLO, now + kLastSession / 2);
         encode_request(core, now);
@@ -603,8 +634,9 @@ static void deregistered(ph_core* core,
     }
 }
 
-/* Handles a full router's refusal of a register, with the retry time `at`. That counts as a failure
- * only after DELAYS_MAX refusals, and only if the agent is not registered there. */
+/* Handles a register that an overloaded or rate-limiting router has refused with the retry time
+ * `at`. The application is told of a failure only after DELAYS_MAX refusals, and only if the agent
+ * is not registered. */
 static void told_to_wait(ph_core* core, const struct frame* frame, uint64_t at, uint64_t now) {
     struct registration* const r = &core->registration;
     r->refusals = 0;
@@ -625,12 +657,14 @@ static void told_to_wait(ph_core* core, const struct frame* frame, uint64_t at, 
 static void delayed(ph_core* core, const struct frame* frame, uint8_t asked, uint64_t now) {
     struct registration* const r = &core->registration;
     const bool drains = frame->performative == DRAINING;
-    /* While the agent is still registered, a change of offers can be retried at the same router. */
+    /* Whether this router still has the agent registered. If so, a refused change of offers is
+     * retried here rather than at the next router. */
     const bool has_agent =
         asked == TYPE_REGISTER && has_session(r) && !schedule_may_have_lapsed(&r->schedule, now);
     ++r->delays;
     if (drains && ++r->refusals % r->routers != 0) {
-        ask_next(core, 0, now); /* pause only once all routers have refused */
+        /* This router is shutting down. Try the next at once; pause only when all have refused. */
+        ask_next(core, 0, now);
     } else if (r->delays >= DELAYS_MAX && !has_agent && !drains) {
         tell_lost(core, frame, frame->performative);
         ask_next(core, r->routers == 1 ? REFUSED_MS * MS : 0, now);
@@ -639,8 +673,9 @@ static void delayed(ph_core* core, const struct frame* frame, uint8_t asked, uin
     }
 }
 
-/* Handles a lasting refusal by trying the next router, which may have other rules. A running agent
- * keeps trying after all have refused, because rules may change. */
+/* Handles a refusal that is not temporary by trying the next router, which may have other access
+ * rules. Once all routers have refused, a new agent gives up. An agent that has been registered
+ * before keeps trying, because rules may change. */
 static void handle_lasting_refusal(ph_core* core,
                                    const struct frame* frame,
                                    ph_error error,
@@ -686,7 +721,8 @@ static uint64_t beat_after_update(const struct registration* r, uint64_t now) {
     return router_check_next_sample(&r->router_checks, now) != NEVER ? now : r->schedule.beat_at;
 }
 
-/* Returns whether the stats token has changed, which means that this is another router process. */
+/* Stores the token for stats reports from an `ack` frame. Returns whether the token has changed,
+ * which means that the router has restarted or is a different router. */
 static bool take_stats_token(ph_core* core, const struct frame* router_ack) {
     const uint32_t before = core->stats.token;
     if (!adds_offers(&core->registration) || has_tlv(router_ack, TLV_STATS_TOKEN)) {
@@ -725,7 +761,9 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
         r->moving = r->is_checking = false;
         schedule_take_lease(&r->schedule, frame);
         if (take_stats_token(core, frame) && r->only_adds) {
-            registration_start(core, now); /* a restarted router may have restored other offers */
+            /* The router has restarted and may have restored an outdated set of offers. Send all
+             * offers, not only the added ones. */
+            registration_start(core, now);
             return;
         }
         r->has_wide_path |= !r->narrow && r->request_bytes > NARROW_BYTES;
@@ -736,7 +774,8 @@ static void acknowledged(ph_core* core, const struct frame* frame, uint8_t asked
             return;
         }
         if (r->narrow && r->has_wide_path) {
-            r->narrow = r->has_wide_path = false; /* the next registration tests the path again */
+            /* The next registration tries large frames again. */
+            r->narrow = r->has_wide_path = false;
         }
         r->registered_at = now;
         r->joined_at = r->returning ? now : r->joined_at;
@@ -806,7 +845,8 @@ void registration_take_response(ph_core* core, const struct frame* frame, uint64
     }
 }
 
-/* A gate passes only registers until the router has acknowledged one on that connection. */
+/* A gate (the proxy between WebSocket connections and a router) forwards only registers on a new
+ * connection, until the router has acknowledged one. The agent therefore registers again. */
 void registration_connected(ph_core* core, unsigned router, uint64_t now) {
     struct registration* const r = &core->registration;
     const bool is_asked = router == r->router;
@@ -853,7 +893,9 @@ bool may_lack_agents(const ph_core* core, const struct frame* response) {
     if ((response->flags & (UNREACHABLE | UNSETTLED)) != 0) {
         return true;
     }
-    if ((response->flags & EXTENDED) == 0) { /* an older router, which sets neither flag */
+    if ((response->flags & EXTENDED) == 0) {
+        /* An older router sets neither UNREACHABLE nor UNSETTLED. Assume that its tables are
+         * incomplete until kSettle after this agent has registered again. */
         return r->returning || (r->joined_at != 0 && now < r->joined_at + kSettle);
     }
     return is_long_lost(r, now) || now < r->others_back_at;

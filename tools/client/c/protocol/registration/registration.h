@@ -4,8 +4,8 @@
 
 #include "protocol/state/core.h"
 
-/* Whether the agent is registered at the router that it addresses, so that a register is only an
- * update. */
+/* Whether the agent is registered at the router to which it currently sends its requests. A
+ * register frame is then only an update. */
 static inline bool has_session(const struct registration* registration) {
     return registration->state == PH_REGISTERED && !registration->returning;
 }
@@ -17,9 +17,13 @@ static inline bool has_pending_changes(const struct offers* offers) {
 /* --- refusals.c --- */
 /* Passes the text of a router's error to the application. */
 void tell_reason(ph_core* core, ph_error what, const struct frame* frame);
-bool is_taken(const struct frame* frame);       /* another process holds the id */
-bool is_holder_down(const struct frame* frame); /* the id's holder is at a router that is down */
-bool is_for_a_while(ph_error refusal);          /* the refusal is temporary */
+/* Whether a router's error says that another process holds the agent's id. */
+bool is_taken(const struct frame* frame);
+/* Whether the error says that the process that holds the id is registered at a router that is
+ * down. */
+bool is_holder_down(const struct frame* frame);
+/* Whether a router's refusal with this code is temporary. */
+bool is_for_a_while(ph_error refusal);
 
 /* --- offer_list.c --- */
 enum { LOAD_MAX = 1000 };
@@ -38,7 +42,8 @@ bool offers_withdraw(struct offers* offers, const struct offer* offer);
 bool offers_reserve(struct offer_list* list, size_t capacity);
 /* Adds the offer, or replaces the one with its name. Returns false if memory runs out. */
 bool offers_insert(struct offer_list* list, const struct offer* offer);
-/* Like offers_insert() on offers->wanted. The first pattern also allocates the name cache. */
+/* Like offers_insert() on offers->wanted. The first pattern offer also allocates the cache that
+ * maps capability ids to names. */
 bool offers_put(struct offers* offers, const struct offer* offer);
 size_t offer_tlv_bytes(const struct offer* offer);
 uint8_t* write_offer(const struct offer* offer, uint8_t* at);
@@ -52,14 +57,17 @@ uint64_t offered_time(const ph_core* core, uint64_t now);
 uint64_t offers_age(const struct offers* offers, const char* name, uint64_t now);
 /* Records that a router has acknowledged the first `count` entries of offers->sent. */
 void offers_accepted(struct offers* offers, size_t count, uint64_t now);
-/* The length of a TLV that announces the offers from index `first` on. The router keeps announced
- * offers until later frames of the registration send them in full. */
+/* The length in bytes of a TLV_ANNOUNCED with hashes of the offers from index `first` on. If a
+ * registration takes several frames, the router keeps these offers until the later frames send them
+ * in full. */
 size_t announcement_bytes(const struct offer_list* list, size_t first);
-/* Writes that TLV with as many offers as fit in `room` bytes. Returns its end. */
+/* Writes a TLV_ANNOUNCED with hashes of the offers from index `first` on, as many as fit in `room`
+ * bytes. Returns the end of the TLV. */
 uint8_t* write_announcement(const struct offer_list* list, size_t first, uint8_t* at, size_t room);
-/* The name of the capability that a frame is for, or "" if there is none. Returns NULL if the frame
- * names a capability that the agent does not offer. Also returns NULL if only a pattern can match
- * and the name is unknown, so that the sender must add it. */
+/* The name of the capability that a received frame is for, or "" if there is none. Returns NULL if
+ * the frame names a capability that the agent does not offer. Also returns NULL if only a pattern
+ * offer could match and the name behind the destination id is unknown; the sender must then resend
+ * the frame with the name. */
 const char* offers_name_of(ph_core* core, const struct frame* frame);
 /* Whether the router has acknowledged that the capability with this name is withdrawn. */
 bool offers_withdrawn(const struct offers* offers, const char* name);
@@ -70,7 +78,8 @@ ph_id offers_id_of(const ph_core* core, const char* name);
 /* Call this before changing offers->wanted. It reserves memory, so that no later step can fail. */
 bool changes_prepare(struct offers* offers);
 void changes_add(struct offer_changes* changes, const struct offer_change* change);
-/* Makes a withdrawal final: no refusal restores the offer. */
+/* Makes the withdrawal of an offer final: the offer is not restored if a router refuses a
+ * change. */
 void changes_forget_offer(ph_core* core, const char* name);
 /* Withdraws the offers that cover the name, but still accepts messages for them that are addressed
  * to the agent's id. Returns false if no offer was withdrawn. */
@@ -89,18 +98,20 @@ void changes_fail(ph_core* core, ph_error error);
 /* --- heartbeat_schedule.c --- */
 
 void schedule_open(struct heartbeat_schedule* schedule);
-/* Marks the agent as active. If a request to the router was postponed because the agent was idle,
- * returns when that request is now due; otherwise NEVER. */
+/* Marks the agent as active. An idle agent waits longer between heartbeats and retransmissions. If
+ * such a wait is running, returns when it would end for an active agent; otherwise NEVER. */
 uint64_t schedule_note_work(struct heartbeat_schedule* schedule, uint64_t now);
 bool schedule_is_idle(const struct heartbeat_schedule* schedule, uint64_t now);
 
 void schedule_renewed(struct heartbeat_schedule* schedule, uint64_t now);
 bool schedule_may_have_lapsed(const struct heartbeat_schedule* schedule, uint64_t now);
-/* Read the lease from the `ack` frame of a register, and the advertised interval from that of a
+/* schedule_take_lease() reads the lease from the `ack` frame of a register.
+ * schedule_take_interval() reads the heartbeat interval for idle agents from the `ack` frame of a
  * heartbeat. */
 void schedule_take_lease(struct heartbeat_schedule* schedule, const struct frame* router_ack);
 void schedule_take_interval(struct heartbeat_schedule* schedule, const struct frame* router_ack);
-/* Both return when the next heartbeat is due. Call schedule_plan_beat() after an `ack` frame. */
+/* Both functions return when the next heartbeat is due. schedule_plan_beat() starts a new interval
+ * after an `ack` frame; `may_idle` allows an idle agent's longer interval. */
 uint64_t schedule_plan_beat(ph_core* core, bool may_idle, uint64_t now);
 uint64_t schedule_next_beat(ph_core* core, uint64_t now);
 /* Starts fast polling of a router that has announced its shutdown. Returns the next poll's time. */
@@ -109,8 +120,8 @@ uint64_t schedule_plan_restart(ph_core* core, uint64_t now);
 /* How many copies to send of a register whose response the router may delay for 1.5 s, while it
  * probes the id's current holder. */
 unsigned schedule_held_tries(const ph_core* core);
-/* Call this when a request is sent for the `tries`-th time. Returns when its response is
- * overdue. */
+/* Call this when a request to the router is sent for the `tries`-th time. Returns when its response
+ * is overdue. `held`: the router may delay the response on purpose. */
 uint64_t schedule_plan_try(ph_core* core, unsigned tries, bool held, uint64_t now);
 /* When to retry a request after a temporary refusal that gives no retry time. */
 uint64_t schedule_plan_refused(ph_core* core, uint64_t now);
@@ -123,8 +134,8 @@ uint64_t schedule_plan_refused(ph_core* core, uint64_t now);
  * delayed. */
 bool schedule_take_response(struct heartbeat_schedule* schedule, bool held, uint64_t now);
 
-/* Rate limits: whether a `conflict` error triggers a heartbeat, and whether it is passed to the
- * application. */
+/* Rate limits for `conflict` errors (another endpoint claims this agent's id): whether this error
+ * triggers a heartbeat, and whether it is passed to the application. */
 bool schedule_responds_to_conflict(struct heartbeat_schedule* schedule, uint64_t now);
 bool schedule_tells_conflict(struct heartbeat_schedule* schedule, uint64_t now);
 
@@ -133,26 +144,28 @@ bool schedule_tells_conflict(struct heartbeat_schedule* schedule, uint64_t now);
 /* Whether `at` is over 1 s away. Such a wait would delay the detection of a dead router. */
 bool is_long_wait(uint64_t at, uint64_t now);
 
-/* Records a router's retry time. Returns false, and keeps the old time, if the new wait is long and
- * another router has given an earlier time. */
+/* Records the time `at` at which a router has told the agent to retry its register. Returns false,
+ * and keeps the old time, if `at` is over 1 s away and another router has given an earlier time. */
 bool retry_after_take(
     struct retry_after* retry_after, unsigned router, uint64_t at, ph_error refusal, uint64_t now);
-/* Whether a register to this router must wait. */
+/* Whether a register to this router must wait for the retry time that the router has given. */
 bool retry_after_holds_back(struct retry_after* retry_after, unsigned router, uint64_t now);
 bool retry_after_asks_others(struct retry_after* retry_after, uint64_t now);
-/* Forgets the retry time of a router that has gone silent, since a restart would void it. */
+/* Forgets the retry time that a router has given, once that router stops responding: it may have
+ * restarted, which voids the time. */
 void retry_after_cancel(struct retry_after* retry_after, unsigned router);
 /* The time at which a router's error asks for a retry, with jitter; 0 if it gives none. */
 uint64_t retry_at_of(ph_core* core, const struct frame* frame, uint64_t now);
 
 /* --- reachability.c --- */
-/* Detects outages. Call it before the `ack` frame changes the registration. `asked` is the type of
- * the acknowledged request. */
+/* Detects outages in which this agent may have missed pub/sub messages. Call it before the `ack`
+ * frame changes the registration state. `asked` is the frame type of the acknowledged request. */
 void reachability_take_router_ack(ph_core* core,
                                   const struct frame* router_ack,
                                   uint8_t asked,
                                   uint64_t now);
-/* Handles a router's outage notice. Returns false if the error is something else. */
+/* Handles a router's notice that this agent may have missed pub/sub messages. Returns false if the
+ * error frame is something else. */
 bool reachability_take_notice(ph_core* core, const struct frame* error, uint64_t now);
 uint64_t reachability_due(ph_core* core, uint64_t now);
 
@@ -164,12 +177,15 @@ bool slow_link_explains_loss(struct registration* registration, uint64_t now);
 /* When to send an extra copy of the overdue heartbeat, between its regular retransmissions; NEVER
  * if none is needed. */
 uint64_t slow_link_copy_at(const struct registration* registration, uint64_t now);
-/* Call this when a registered agent starts a failover. Returns whether the cause may be just a slow
- * link. */
+/* Call this when a registered agent starts a failover. Returns whether the router's response may
+ * only be delayed by a slow link, in which case the application is not yet told of a lost
+ * router. */
 bool slow_link_suspect(ph_core* core, uint64_t now);
-/* Whether no message has arrived since the overdue request was sent. False if none is overdue. */
+/* Whether a request to the router is overdue, and no message has arrived since shortly after it was
+ * sent. */
 bool slow_link_is_silent(const struct registration* registration);
-/* Whether a new source port would interrupt a transfer that is probably still running. */
+/* Whether the host should keep its UDP source port during a failover, because a new port would
+ * interrupt a transfer that is probably still running over a slow link. */
 bool slow_link_needs_port(const struct registration* registration, uint64_t now);
 /* If the frame acknowledges the overdue heartbeat, cancels the failover, makes that heartbeat the
  * outstanding request again, and returns true. */
@@ -179,27 +195,34 @@ bool slow_link_take_router_ack(struct registration* registration, const struct f
 
 enum { TLV_CONDITION = 49 };
 
-/* Call this after the `ack` frame of a heartbeat. Returns the index of the router to check next, or
- * that of the agent's own router if no check is due. `urgent`: the agent's router is shutting down,
- * so a round of checks starts at once. */
+/* Selects the next router to test with a hello, as a candidate to move to. Call this after the
+ * `ack` frame of a heartbeat, with the `condition` that it reports. Returns a router index: that of
+ * the agent's own router if no check is due. `urgent`: the agent's router is shutting down, so the
+ * checks start at once. */
 unsigned router_check_choose(ph_core* core, enum condition condition, bool urgent, uint64_t now);
-/* Whether the `condition` that the checked router reports justifies a move there. */
+/* Whether the `condition` (health) that another router reports in response to a hello justifies a
+ * move there. */
 bool router_check_is_better(const struct router_checks* router_checks, enum condition condition);
-/* Call this on the response to a hello. Returns whether the RTT has fallen since the first hello of
- * the series. The loss at the agent's router may then have come from congestion that is over. */
+/* Call this on the response to each hello in a series that tests another router. Returns whether
+ * the RTT has fallen since the first hello. If so, the packet loss that prompted the test may have
+ * come from congestion that is over, and the agent should stay at its router. */
 bool router_check_see_queue_drain(struct registration* registration, uint64_t now);
 /* Counts a response to a hello. Returns false if the checked router must respond to more hellos
  * before the agent moves there. */
 bool router_check_take_hello(struct registration* registration, uint64_t now);
-/* Updates the loss score for a heartbeat that got a response after `lost` copies did not. */
+/* Updates the score that measures packet loss to the agent's router. Call this on the response to a
+ * heartbeat; `lost` is the number of its copies that got no response. */
 void router_check_note_heartbeat(struct registration* registration, unsigned lost, uint64_t now);
-/* When the loss measurement needs the next heartbeat; NEVER if no measurement is running. */
+/* When to send the next extra heartbeat that measures packet loss; NEVER if no measurement is
+ * running. */
 uint64_t router_check_next_sample(const struct router_checks* router_checks, uint64_t now);
 /* Records a move to another router. `returned`: a failback to one that is earlier in the list. */
 void router_check_moved(struct router_checks* router_checks, bool returned, uint64_t now);
-/* Delays the next round of checks, after a router that seemed better did not accept the agent. */
+/* Pauses the checks of other routers, after a router that seemed better did not accept the
+ * agent. */
 void router_check_failed(struct router_checks* router_checks, uint64_t now);
-/* Records the retry time `at` that a checked router has given. The next round begins then. */
+/* Records that a checked router has told the agent to retry at the time `at`. The next pass over
+ * the routers begins then. */
 void router_check_postpone(struct router_checks* router_checks, unsigned router, uint64_t at);
 enum condition condition_in(const struct frame* frame, enum condition otherwise);
 
@@ -215,42 +238,49 @@ enum { QUERY_WAIT_FIRST = 250000, QUERY_WAIT_MAX = 1000000 };
 /* Why a query is made. Only the application's queries have tickets; they are FOR_PROVIDERS or
  * FOR_TENANT. */
 enum purpose {
-    FOR_PROVIDERS,
-    /* FOR_TENANT and FOR_DEPARTURE are about the agent in query->to, not about a capability. */
-    FOR_TENANT,
-    FOR_SEARCHES,
-    FOR_RECHECKS,
-    FOR_NOTE,
-    FOR_DEPARTURE,
-    FOR_UNREACHABLE,
-    FOR_HANDOVER,
-    FOR_FEED
+    FOR_PROVIDERS,   /* a provider list for the application */
+    FOR_TENANT,      /* the tenant of the agent in query->to */
+    FOR_SEARCHES,    /* providers that may have a message whose ACK is missing */
+    FOR_RECHECKS,    /* a second list for a search, with providers too new for the first */
+    FOR_NOTE,        /* a list taken early, in case a provider with an un-ACKed message vanishes */
+    FOR_DEPARTURE,   /* whether the provider in query->to is gone */
+    FOR_UNREACHABLE, /* alternatives to a provider that routers cannot reach */
+    FOR_HANDOVER,    /* providers that can take over this agent's conversations */
+    FOR_FEED         /* the subscribers of a pub/sub capability */
 };
 
 struct query {
     struct query* next;
     enum purpose purpose;
     ph_address to;
-    ph_id unreachable; /* the provider that FOR_UNREACHABLE is about */
+    ph_id unreachable; /* for FOR_UNREACHABLE: the provider that routers cannot reach */
     uint64_t ticket, conversation;
-    uint32_t cursor; /* page position; part of the message id, so that a page is accepted once */
+    /* Position of the requested page in the router's list. It is part of the query's message id, so
+     * that a duplicate response to an earlier page is ignored. */
+    uint32_t cursor;
     uint64_t deadline, again_at, wait;
     ph_provider* providers;
     size_t count;
     uint8_t flags;
-    uint64_t since;       /* omit providers whose router was out of service before this time */
-    struct link searches; /* list of the searches that wait for the result */
-    unsigned candidates;  /* upper bound on the searches that name a candidate */
-    bool unsettled;       /* the list may be incomplete */
-    bool incomplete;      /* an unsettled page lacked the flag COMPLETE */
-    bool lacks_departed;  /* the router may not know all providers that have left */
-    bool is_narrowed;     /* lists only the router's possible choices for a conversation */
-    bool asked_again;     /* already sent again after the error unknown-capability */
-    bool small;           /* pages are limited to SMALL_PAGE_BYTES */
-    /* The remaining fields are for FOR_FEED queries, which list a feed's subscribers. Each page
-     * starts after the subscriber id in `after`; older routers use `cursor` instead. */
+    /* The router may omit providers whose own router was already out of service at this time. */
+    uint64_t since;
+    /* Searches that wait for the result. A search asks providers whether they have a message whose
+     * ACK is missing. */
+    struct link searches;
+    /* Upper bound on the number of searches that add an entry to the query's TLV_FORMERS. */
+    unsigned candidates;
+    bool unsettled;      /* the router's tables may not have converged */
+    bool incomplete;     /* the router was unsettled, and did not flag a page as COMPLETE */
+    bool lacks_departed; /* the router may not know all providers that have left */
+    /* The result has only the providers that routers may have chosen for one conversation. */
+    bool is_narrowed;
+    bool asked_again; /* already sent again after the error unknown-capability */
+    bool small;       /* pages are limited to SMALL_PAGE_BYTES */
+    /* The remaining fields are for FOR_FEED queries, which list the subscribers of a pub/sub
+     * capability. Each page starts after the subscriber id in `after`; older routers use `cursor`
+     * instead. */
     uint32_t feed_id, pages;
-    size_t first_page_bytes; /* 0: the first page is as long as the others */
+    size_t first_page_bytes; /* size of the first page; 0: the same as later pages */
     ph_id after;
     struct subscriber* subscribers;
 };
@@ -266,9 +296,10 @@ struct query* query_new(ph_core* core,
                         uint64_t deadline);
 /* Requests the query's current page, and schedules a retransmission after `wait` and one RTT. */
 void query_send(ph_core* core, struct query* query, uint64_t wait, uint64_t now);
-/* Finds or creates an unsent query with these flags, and returns its list of waiting searches. The
- * query covers the providers that were reachable at or after `since`. Returns NULL if such a query
- * has already been sent, or if memory runs out. */
+/* Lets searches (for the provider that has an unacknowledged message) share a provider query. Finds
+ * or creates an unsent query for `to` with these flags, and returns its list of waiting searches.
+ * The query covers the providers that were reachable at or after `since`. Returns NULL if such a
+ * query has already been sent, or if memory runs out. */
 struct link* query_for_searches(
     ph_core* core, const ph_address* to, uint8_t flags, uint64_t since, uint64_t deadline);
 
@@ -280,13 +311,16 @@ void registration_take_response(ph_core* core, const struct frame* frame, uint64
 uint64_t registration_due(ph_core* core, uint64_t now);
 /* Handles the error `conflict`: another endpoint claims this agent's id. */
 void registration_conflict(ph_core* core, const struct frame* frame, uint64_t now);
-/* Sends a heartbeat now, unless a request other than a hello is outstanding. */
+/* Sends a heartbeat now, unless a request to the router is outstanding. A hello to another router
+ * is abandoned for it. */
 void registration_check(ph_core* core, uint64_t now);
 void registration_check_routes(ph_core* core, uint64_t now);
-/* Call this when the host has opened a new connection to this router's gate. */
+/* Call this when the host has opened a new connection to this router's gate (its WebSocket
+ * proxy). */
 void registration_connected(ph_core* core, unsigned router, uint64_t now);
-/* Call this when the host has no connection to this router's gate. A refusal by the gate is handled
- * like a refusal by the router. */
+/* Call this when the host has no connection to this router's gate (its WebSocket proxy).
+ * `is_refusal`: the gate has refused the connection, which is handled like a refusal by the
+ * router. */
 void registration_no_connection(ph_core* core, unsigned router, bool is_refusal, uint64_t now);
 /* Starts the deregistration. */
 void registration_end(ph_core* core, uint64_t now);

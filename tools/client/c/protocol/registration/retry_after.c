@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Tracks the retry time that a full router has given for a register.
+/* Tracks the time at which an overloaded or rate-limiting router has told the agent to retry its
+ * register.
  *
- * If the wait is long, an agent that needs a router first tries its other ones. It does so once,
- * and keeps the earliest retry time. A successful registration resets this state. */
+ * If the wait exceeds 1 s, an agent that needs a router first tries its other routers. It does so
+ * once, and keeps the earliest retry time. A successful registration resets this state. */
 #include "protocol/common/common.h"
 #include "protocol/registration/registration.h"
 
 static const uint64_t kRetryMin = 20 * MS, kRetryMax = 30000 * MS;
-static const uint64_t kRetryJitterMax = 250 * MS; /* jitter is also at most 1/8 of the wait */
+/* Limit on the random time that is added to a retry wait. It is also at most 1/8 of the wait. */
+static const uint64_t kRetryJitterMax = 250 * MS;
 
 bool is_long_wait(uint64_t at, uint64_t now) {
     return at > now + 1000 * MS;

@@ -1,32 +1,35 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Router checks: when a registered agent sends a hello to another router in its list, to decide
- * whether to move there.
+ * whether to move there. A round is one pass over the routers to check, one after each heartbeat.
  *
- * While its router is healthy (WELL), the agent checks the routers that precede it in the list.
- * While its router is cut off, it checks all others, starting with the next, so that those it has
- * already left come last. One router is checked after each heartbeat until the round is over.
+ * While its router is healthy (WELL), the agent checks the routers that precede it in the list, in
+ * order to fail back. While its router is cut off from the other routers, the agent checks all
+ * others, starting with the next, so that those it has already left come last.
  *
- * After a lost heartbeat, an active agent measures the loss with extra heartbeats. If it is high,
- * the agent checks all other routers. The loss may be on its own link, so it moves only to a router
- * that responds to a series of hellos without loss. The same applies to its failback.
+ * After a lost heartbeat, an active agent measures the packet loss with extra heartbeats. If the
+ * loss is high, the agent checks all other routers. The loss may be on its own link, so it moves,
+ * and later fails back, only to a router that responds to a series of hellos without loss.
  *
- * The more agents a router has, the longer the heartbeat interval that it advertises. Their rounds
- * are spread in proportion, so that they do not all fail back at once. */
+ * The more agents a router has, the longer the heartbeat interval that it advertises. Each agent
+ * delays its round by a random time that grows with that interval, so that they do not all fail
+ * back at once. */
 #include "protocol/common/common.h"
 #include "protocol/registration/registration.h"
 
-/* kPause separates two rounds of checks. It doubles whenever the agent leaves a router within kSoon
- * of failing back to it. */
+/* kPause separates two rounds (passes over the routers to check). It doubles, up to kDoublingsMax
+ * times, whenever the agent leaves a router within kSoon of failing back to it. */
 static const uint64_t kPause = 3000 * MS, kSoon = 10000 * MS;
 static const unsigned kDoublingsMax = 2;
 /* The pause in checks after a router that seemed better has not accepted the agent. */
 static const uint64_t kRefusedPause = 30000 * MS;
-/* A round is delayed by a random time of up to kSpread * (advertised interval - kSecond). */
+/* So that the agents of a busy router do not all fail back at once, each delays its checks by a
+ * random time of up to kSpread * (advertised heartbeat interval - kSecond). */
 static const uint64_t kSpread = 4, kSecond = 1000 * MS;
 
-/* A lost heartbeat adds LOSS_WEIGHT to the loss score and a response subtracts 1, so the score
- * rises if over a fifth of the round trips fail. A single outage must not reach LOSS_SCORE_MAX, so
- * only LOST_COPIES_MAX copies of each heartbeat count. */
+/* Each lost copy of a heartbeat adds LOSS_WEIGHT to the loss score and each response subtracts 1,
+ * so the score rises if over a fifth of the round trips fail. At LOSS_SCORE_MAX, the agent looks
+ * for another router. A single outage must not reach that score, so only LOST_COPIES_MAX copies of
+ * each heartbeat count. */
 enum { LOSS_WEIGHT = 4, LOST_COPIES_MAX = 2, LOSS_SCORE_MAX = 14 };
 
 enum { HELLOS_TO_LEAVE = 16, HELLOS_TO_RETURN = 8, HELLOS_AFTER_LOSS = 32 };
@@ -105,7 +108,8 @@ static unsigned hellos_needed(const struct registration* r, uint64_t now) {
     if (r->router_checks.suspects_loss) {
         return HELLOS_AFTER_LOSS;
     }
-    /* The agent may have left the router being checked because packet loss made it seem silent. */
+    /* This is a failback. The agent may have left that router because packet loss made it seem
+     * dead, so an active agent tests it with several hellos. */
     return measures_loss(r, now) ? HELLOS_TO_RETURN : 1;
 }
 
@@ -116,8 +120,8 @@ bool router_check_see_queue_drain(struct registration* registration, uint64_t no
     return t->escapes_loss && t->condition != CUT_OFF && rtt + kQueueDrain < t->first_rtt;
 }
 
-/* No heartbeat is sent during a series of hellos, so the series ends early when a heartbeat is
- * due. */
+/* No heartbeat is sent while a series of hellos tests another router. When a heartbeat is due, the
+ * series therefore ends early, and counts as passed. */
 bool router_check_take_hello(struct registration* registration, uint64_t now) {
     struct router_checks* const t = &registration->router_checks;
     return ++t->hellos >= hellos_needed(registration, now) || t->condition == CUT_OFF ||

@@ -8,8 +8,9 @@
 
 enum { DEFAULT_PORT = 4747 };
 
-/* kLookupPause is the minimum interval between two lookups of a name. After kSlowLookup, an agent
- * starts with the addresses that it has so far. */
+/* kLookupPause is the minimum interval between two DNS lookups of a router's name. If the first
+ * lookups take longer than kSlowLookup, the agent registers with the addresses that it has so
+ * far. */
 static const uint64_t kLookupPause = 2000 * MS, kSlowLookup = 2000 * MS;
 static const char kSeparators[] = ", ";
 
@@ -121,9 +122,9 @@ static void append(struct merge* merge, const struct router_address* address, un
     merge->routers += !duplicate;
 }
 
-/* An update must not disturb the order in which the core tries its routers. A known address
- * therefore keeps its position, although name servers rotate their answers. If the core uses an
- * address that is gone, the core continues from the preceding address. */
+/* A DNS result must not disturb the order in which the core tries its routers. A known address
+ * therefore keeps its position, although name servers rotate their answers. If the core's current
+ * router is no longer in the result, its index moves to the preceding address. */
 void router_list_update(struct router_list* list,
                         ph_core* core,
                         unsigned name,

@@ -14,7 +14,7 @@ struct router_name {
     const char* host;
     uint16_t port;
     bool numeric;       /* `host` is an IP address, so it needs no lookup */
-    bool wanted;        /* a lookup should begin */
+    bool wanted;        /* the host should begin a DNS lookup of this name */
     bool running;       /* a lookup is in progress */
     uint64_t lookup_at; /* when the last lookup began */
 };
@@ -33,7 +33,8 @@ struct router_list {
     struct router_name* names;
     struct router_entry* entries; /* in the order of the names */
     unsigned name_count, entry_count;
-    unsigned moves;    /* registration.moves at the last router_list_follow() */
+    /* The count of router changes (registration.moves) at the last router_list_follow(). */
+    unsigned moves;
     uint64_t start_at; /* when to stop waiting for slow lookups */
 };
 
@@ -41,7 +42,7 @@ struct router_list {
  * runs out. */
 bool router_list_open(struct router_list* list, const char* text, uint16_t port, uint64_t now);
 void router_list_close(struct router_list* list);
-/* `index` is below the core's number of routers. */
+/* Returns the address of a router. `index` must be below registration.routers. */
 const struct router_address* router_list_address(const struct router_list* list, unsigned index);
 bool router_list_has_address(const struct router_list* list, unsigned name);
 /* Records that the host has begun a lookup of list->names[name]. */
@@ -53,9 +54,11 @@ void router_list_update(struct router_list* list,
                         unsigned name,
                         const struct router_address* found,
                         unsigned count);
-/* Marks the names for a new lookup if the core has left a router. */
+/* Requests new DNS lookups of the router names if the agent has changed routers since the last
+ * call. */
 void router_list_follow(struct router_list* list, const ph_core* core, uint64_t now);
-/* Leaves ROUTERS_PENDING once all lookups have ended, or at `start_at` if there is an address by
- * then. Without any address, the state becomes ROUTERS_NONE and the application gets PH_REFUSED.
- * Returns when to call it again, or NEVER. */
+/* Changes the list's state from ROUTERS_PENDING to ROUTERS_READY once all DNS lookups have ended,
+ * or at `start_at` if there is an address by then. If the lookups yield no address, the state
+ * becomes ROUTERS_NONE and the application gets PH_REFUSED. Returns when to call it again, or
+ * NEVER. */
 uint64_t router_list_start(struct router_list* list, ph_core* core, uint64_t now);

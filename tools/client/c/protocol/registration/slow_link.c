@@ -1,23 +1,24 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Tells a slow link from a router that has failed but still forwards messages.
+/* Distinguishes a slow link from a router that has failed but still forwards messages.
  *
- * In both cases a heartbeat is overdue while messages arrive. The failover therefore starts on
- * time, but is not reported. Its first register only fetches a cookie. On a slow link, that cookie
- * waits in the same queue as the heartbeat's ACK, so the ACK arrives first and cancels the
- * failover.
+ * In both cases a heartbeat's response is overdue while messages arrive. The failover therefore
+ * starts on time, but the application is not told. The first register of the failover only fetches
+ * a cookie. On a slow link, that cookie waits in the same queue as the heartbeat's `ack` frame, so
+ * the `ack` frame arrives first and cancels the failover.
  *
  * A link that the agent's own traffic overloads loses heartbeats instead of delaying them. The
- * agent then sends more copies in the same time, and a last one as the failover starts. */
+ * agent then retransmits the heartbeat more often, and once more as the failover starts. */
 #include "protocol/registration/registration.h"
 
 enum { BULK_BYTES = 32 << 10 };
 
 /* How long frames that a router sent before it died may still arrive. */
 static const uint64_t kInFlight = 100 * MS;
-/* The longest gap between frames while TCP repairs a loss. */
+/* After this long without a message, a slow link no longer explains an overdue heartbeat. It allows
+ * for the pause while TCP repairs a loss on a WebSocket connection. */
 static const uint64_t kGapMax = 5000 * MS;
 static const uint64_t kLossMemory = 2000 * MS;
-/* The minimum extra delay that counts as queueing on the link. Less may come from the hosts. */
+/* The minimum extra RTT that counts as queueing on the link. Less may be delay within the hosts. */
 static const uint64_t kQueue = 2 * MS;
 /* The interval between extra copies of an overdue heartbeat. It gives 16 copies before a failover,
  * of which one gets through even at 70% loss. */
