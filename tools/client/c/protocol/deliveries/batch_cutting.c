@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Cuts a batch group into a lead and its followers, into batches, or into single messages. Each
- * piece is a new delivery. Receivers remember each record of a batch, so a batch may be cut after
- * it was sent. */
+/* Splits a batch group (small messages collected for one capability) into its first message plus
+ * the rest, into frame-sized batches, or into single messages. Each piece is a new delivery.
+ * Receivers detect duplicates per message, so a batch may be split even after it was sent. */
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
 
-/* The interval between checks for overdue leads. */
+/* Interval between checks for batch groups whose first message (the lead) is overdue for an ACK. */
 static const uint64_t kLeadCheckInterval = 25 * MS;
-/* A lead is overdue after the longer of this time and two RTOs. Its followers are then sent
- * individually. */
+/* A batch group's first message (its lead) is overdue after the longer of this time and two RTOs
+ * without an ACK. The group's other messages then stop waiting and are sent individually. */
 static const uint64_t kOverdue = 100 * MS;
 
-/* Values of `room`: kSingle gives each piece one record, and kWhole puts all records in one
- * piece. */
+/* Special values of `room`, the byte limit for each piece when a batch is split: kSingle gives each
+ * piece one message, and kWhole puts all messages in one piece. */
 static const size_t kSingle = 0, kWhole = SIZE_MAX;
 
 bool takes_batches(const struct path* peer) {
@@ -29,7 +29,8 @@ void pause_batches(struct path* capability, uint64_t time, uint64_t now) {
     capability->flow.alone_until = max_u64(capability->flow.alone_until, now + time);
 }
 
-/* Always reserves TAG_ROOM: the router may start to require tags before the batch has arrived. */
+/* Always reserves TAG_ROOM bytes for an authentication tag: the router may start to require tags
+ * before the batch has arrived. */
 size_t batch_room(const ph_core* core,
                   const struct path* path,
                   const ph_address* to,
@@ -38,7 +39,8 @@ size_t batch_room(const ph_core* core,
            padded(2 + strlen(to->capability) + trace_tlv_bytes(trace) + 2 + ORDER_BYTES);
 }
 
-/* Returns the end offset of the records from offset `first` that fit in `room`; at least one. */
+/* Returns the end offset of the piece of `batch` that starts at offset `first`. The piece has as
+ * many records (messages) as fit in `room` bytes, but at least one; `*count` gets their number. */
 static size_t piece_end(const struct delivery* batch, size_t first, size_t room, unsigned* count) {
     size_t end = first;
     for (*count = 0; end < batch->bytes; ++*count) {
@@ -51,7 +53,8 @@ static size_t piece_end(const struct delivery* batch, size_t first, size_t room,
     return end;
 }
 
-/* NULL: no memory. */
+/* Creates a delivery for the `records` messages between offsets `first` and `end` of `batch`.
+ * Returns NULL if out of memory. */
 static struct delivery* piece_new(
     ph_core* core, const struct delivery* batch, size_t first, size_t end, unsigned records) {
     const size_t data = first + (records == 1 ? RECORD_HEAD : 0);
@@ -72,12 +75,15 @@ static struct delivery* piece_new(
     piece->deadline = batch->deadline;
     piece->sequence = batch->sequence;
     piece->copies.maybe_elsewhere = !is_undelivered(batch);
-    piece->copies.attempt =
-        batch->copies.attempt; /* so that late errors for the batch match no open attempt */
+    /* Continue the batch's attempt numbers, so that a late router error for the batch is not
+     * mistaken for a refusal of this piece. */
+    piece->copies.attempt = batch->copies.attempt;
     return delivery_enter(core, piece) ? piece : NULL;
 }
 
-/* Ends the batch, and links its unsent pieces into `pieces` through their `picked` nodes. */
+/* Splits the batch into new deliveries and ends it. The first piece gets up to `first_room` bytes,
+ * and the others up to `room`. They are listed in `pieces` by their `picked` nodes, still
+ * unsent. */
 static void cut_up(
     ph_core* core, struct delivery* batch, size_t first_room, size_t room, struct link* pieces) {
     assert(is_capability_batch(batch) && batch->batching.partner == NULL);
@@ -157,13 +163,14 @@ static void send_lead(ph_core* core, struct delivery* batch) {
         list_append(&all->leads, &lead->batching.leading);
         all->leads_check_at = min_u64(all->leads_check_at, core->now + kLeadCheckInterval);
     }
-    /* Name the capability in the frame, since a router's error that asks for the name may be
-     * lost. */
+    /* Put the capability's name in a best-effort message's frame from the start, since the router's
+     * error that asks for the name may be lost. */
     lead->origin->named |= is_best_effort(lead);
     delivery_send(core, lead, NULL);
 }
 
-/* batch_group_cut() for a sequence. The pieces take the batch's place at the front of `waiting`. */
+/* batch_group_cut() for a batch in an ordered conversation. The pieces take the batch's place at
+ * the front of `sequence->waiting`. */
 static bool cut_in_sequence(ph_core* core, struct delivery* batch, struct path* peer) {
     struct sequence* const sequence = batch->sequence;
     const bool use_batches = may_batch(batch->origin, core->now) && !sequence->basic;
@@ -224,15 +231,16 @@ struct delivery* batch_group_separate(struct delivery* delivery) {
     return partner;
 }
 
-/* Releases the followers of an overdue lead. No batch group starts while a lead is overdue, so a
- * silent provider still gets its share of the stream. */
+/* If the ACK of a batch group's first message (`lead`) is overdue, sends the group's other messages
+ * individually. No new group starts while a lead is overdue, so load balancing still gives a
+ * provider that sends no ACKs its share of the messages. */
 static void check_lead(ph_core* core, struct delivery* lead) {
     struct delivery* const followers = lead->batching.partner;
     struct path* const origin = lead->origin;
     assert(lead->batching.state == LEAD && followers->state == WAITING);
     if (followers->copies.first_at == 0) {
-        /* Save the lead's first send time in the followers, since each refusal resets it in the
-         * lead. */
+        /* Keep the first send time of `lead` in `followers`, since the lead's own `first_at` is
+         * reset whenever the lead is refused and resent. */
         followers->copies.first_at = lead->copies.first_at;
     }
     const bool sent = followers->copies.first_at != 0;

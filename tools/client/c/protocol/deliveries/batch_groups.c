@@ -9,21 +9,27 @@
 #include "protocol/transport/transport.h"
 
 enum {
-    GROUP_RECORDS_MIN = 3, /* a lead and a batch of two */
+    GROUP_RECORDS_MIN = 3, /* the first message, which is sent alone, and a batch of two */
     GROUP_RECORDS_MAX = 128,
     GROUP_BYTES_MAX = 16 << 10,
-    /* A group has at most 1/128 of the stream's messages so far. A short stream is thus
-     * load-balanced message by message, and a long one still gets many selections by the router. */
+    /* A batch group has at most 1/128 as many messages as the current stream has had so far. A
+     * short stream is thus load-balanced message by message, and in a long one the router still
+     * selects a provider many times. */
     GROUP_SHARE = 128,
-    NAMED_ALONE = 16, /* messages of a named conversation's stream that are sent before batching */
+    /* In a conversation whose id the application chose, batching starts only after the stream has
+     * had this many messages. */
+    NAMED_ALONE = 16,
     OPEN_GROUPS_MAX = 16,
-    LONG_STREAM = 100, /* acknowledged leads that make a stream long; see has_late_lead() */
+    /* A stream counts as long once this many of its batch groups have had their first message
+     * acknowledged; see has_late_lead(). */
+    LONG_STREAM = 100,
 };
 
-/* A pause this long ends a stream, unless messages are unacknowledged. */
+/* A stream of messages to a capability ends after a pause this long, unless some are still
+ * unacknowledged. */
 static const uint64_t kStreamGap = 5 * MS;
-/* A group's first message (its lead) is late after this time plus two RTTs without an ACK. The
- * second constant applies to long streams. */
+/* A batch group's first message (its lead) is late after two RTTs plus one of these times without
+ * an ACK. The second time applies once the stream has had LONG_STREAM acknowledged leads. */
 static const uint64_t kLeadIsLate = 5 * MS;
 static const uint64_t kLeadOfLongStreamIsLate = 100 * MS;
 
@@ -34,7 +40,7 @@ struct batch_group {
     struct path* origin;
     ph_address to;
     uint64_t conversation; /* 0: each message has its own conversation id */
-    uint64_t salt;         /* from which those ids are derived */
+    uint64_t salt;         /* hashed with a message's id to derive that conversation id */
     uint64_t number;       /* message id of the first message */
     bool acknowledge;
     uint8_t priority;
@@ -78,10 +84,10 @@ static void start_group(ph_core* core, struct batch_group* group) {
     free(group);
 }
 
-/* Whether the oldest message to the capability has waited too long for its ACK. A provider that
- * cannot read batches sends no ACK, so the wait is short and few messages are held back. A long
- * stream waits longer: its provider has more likely paused, and unbatched frames would overflow
- * that provider's socket. */
+/* Whether the oldest message to the capability has waited too long for its ACK. The allowed wait is
+ * short at first: a provider that cannot read batches sends no ACK, and few messages should be held
+ * back for it. In a long stream the wait is longer, because the provider has more likely just
+ * paused, and unbatched frames would overflow its socket buffer. */
 static bool has_late_lead(const struct path* origin, uint64_t now) {
     if (list_is_empty(&origin->deliveries)) {
         return false;
@@ -92,7 +98,7 @@ static bool has_late_lead(const struct path* origin, uint64_t now) {
     return sent_at != 0 && now > sent_at + wait + 2 * (uint64_t)origin->rtt.smoothed;
 }
 
-/* The most messages for a group that starts now; 0: start no group. */
+/* Returns the maximum number of messages for a batch group that starts now; 0: start no group. */
 static size_t records_allowed(const struct path* origin,
                               uint64_t conversation,
                               bool acknowledge,
@@ -107,9 +113,9 @@ static size_t records_allowed(const struct path* origin,
     return share >= GROUP_RECORDS_MIN ? share : 0;
 }
 
-/* Finds the open group that matches `like`. NULL: there is none, and `*count` is the number of open
- * groups. A named conversation uses one group for all addressing modes, or its messages would
- * overtake each other. */
+/* Finds the open batch group that matches `like`. NULL: there is none, and `*count` is the number
+ * of open groups. Messages with an explicit conversation id share one group whatever their
+ * addressing mode, or they could overtake each other. */
 static struct batch_group* find_group(ph_core* core,
                                       const struct batch_group* like,
                                       size_t* count) {

@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Puts a delivery on the path to its receiver, and takes it off again. */
+/* Attaches a delivery (an outgoing message) to the `struct path` of its destination, which holds
+ * the send window, and detaches it again. */
 #include <stdlib.h>
 
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
 
-/* With a higher RTT to the router, frames name their capability from the start, because an extra
- * round trip to ask for the name would be too slow. */
+/* If the RTT to the router exceeds this, frames carry their capability's name from the start. An
+ * extra round trip in which the router asks for the name would take too long. */
 static const uint64_t kNameAtOnce = 50 * MS;
-/* How long a peer's reported incarnation is trusted for a request that is never retried. */
+/* How long a peer's reported incarnation (the random id of its current process) is trusted for a
+ * request that is never retried. Fast replies do not repeat the incarnation, so a restart could
+ * otherwise go unnoticed for hours. */
 static const uint64_t kIncarnationLasts = 3000 * MS;
 
 void join_path(struct delivery* delivery, struct path* path) {
@@ -19,9 +22,9 @@ void join_path(struct delivery* delivery, struct path* path) {
     ++path->delivery_count;
 }
 
-/* Whether the peer's incarnation is known. For a PH_NEVER request, the peer must have reported it
- * recently: after an unnoticed restart, a lost request would seem to have reached the old
- * process. */
+/* Whether the peer's incarnation (the random id of its current process) is known. For a request
+ * that is never retried (PH_NEVER), the peer must have reported it recently: after an unnoticed
+ * restart, a lost request would seem to have reached the old process. */
 static bool knows_incarnation(const ph_core* core,
                               const struct delivery* delivery,
                               const struct path* peer) {
@@ -32,7 +35,8 @@ static bool knows_incarnation(const ph_core* core,
 /* Without memory for a path or a probe, the message waits until its deadline. */
 void delivery_send(ph_core* core, struct delivery* delivery, const ph_id* receiver) {
     assert(delivery->state == WAITING && is_listed(&delivery->in_core));
-    /* A redirected message starts over, since only a router may select the redirect's target. */
+    /* A message that a router policy has redirected goes to its original address again, since only
+     * a router may select the redirect's target. */
     if (is_redirected(delivery)) {
         delivery->redirect.state = NOT_REDIRECTED;
         receiver = is_for_any(delivery) ? NULL : &delivery->to.id;

@@ -1,22 +1,26 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Provider side: ends the jobs of dead callers, and unread streams that hold up other callers. */
+/* Provider side: ends the jobs (accepted requests) of dead callers. Also ends reply streams that
+ * their caller does not read, if they hold up other callers. */
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 
-enum { EXAMINED_MAX = 16 }; /* jobs examined per search for one to end or unblock */
+/* Limit on the jobs examined in one scan for a job to end or unblock. */
+enum { EXAMINED_MAX = 16 };
 
 static const uint64_t kSilent = CALLER_SILENT_MS * MS;
-/* A caller that is silent for this long has missed its ping, due every 0.5 s, and is pinged. */
+/* Callers ping their provider every 0.5 s. A caller that is silent for this long has missed a ping,
+ * so the provider pings it. */
 static const uint64_t kPingMissed = 560 * MS;
-/* Interval of the pings that test whether a caller is still allowed: a changed access rule must
- * take effect within 3 s. */
+/* Interval of the pings that test whether the routers' access rules still allow a caller. A changed
+ * rule must take effect within 3 s. */
 static const uint64_t kAuthorized = 2000 * MS;
-/* Silence after which a caller that routers do not know counts as gone. */
+/* A caller that routers report as unknown counts as gone once it has been silent for this long. */
 static const uint64_t kLapsed = 10000 * MS;
 /* Queued messages count as held up once no handler has taken a message for this long. */
 static const uint64_t kHeldUp = 1 * MS;
-/* A reply stream that holds up other callers fails after kUnread without progress. For the next
- * kHurried, the streams of the same tenant fail after only kUnreadAgain. */
+/* A reply stream that holds up other callers fails once its own caller has read too little for
+ * kUnread. For a period of kHurried after that, this timeout is only kUnreadAgain for all streams
+ * of the same tenant. */
 static const uint64_t kUnread = 1000 * MS, kUnreadAgain = 10 * MS, kHurried = 30000 * MS;
 /* How long a caller gets no new reply stream after a stream has failed because it was not read. */
 static const uint64_t kNoStreams = 10000 * MS;
@@ -51,15 +55,18 @@ static bool needs_ping(const ph_core* core,
     }
     if (core->now >=
         max_u64(max_u64(job->came_at, caller->authorized_at), path->pinged_at) + kAuthorized) {
-        return true; /* the caller's ACKs pass even if an access rule now refuses it */
+        /* Only a ping tests the access rules: routers forward the caller's ACKs even if a rule now
+         * denies the caller. */
+        return true;
     }
     return core->now >= max_u64(job->came_at, path->pinged_at) + kSilent &&
            (silence >= kSilent || job->came_at >= caller->confirmed_at);
 }
 
 /* Fails the jobs of a dead caller, or pings the caller if needed. A ping lets routers discover that
- * the caller's process has ended. Its ACK gives the caller's incarnation, so that a restart is
- * noticed later. It also shows that this agent is alive if the caller's pings do not arrive. */
+ * the caller's process has ended. The ping's ACK identifies the caller's process (its incarnation),
+ * so that a later restart is noticed. The ping also tells the caller that this agent is alive, in
+ * case the caller's own pings are lost. */
 static void watch(ph_core* core, struct sender* caller) {
     struct path* const path = path_of(caller);
     while (!list_is_empty(&caller->awaiting_reply)) {
@@ -97,7 +104,8 @@ static void end_unread(ph_core* core, struct job* job) {
     job_fail(core, job, "the reply was not read, and other calls needed its resources", kCode, 0);
 }
 
-/* Returns a stalled job among the oldest of the caller that holds most reply bytes, or NULL. */
+/* Finds the caller whose replies hold the most memory, and returns a stalled job from among that
+ * caller's EXAMINED_MAX oldest. NULL: there is none. */
 static struct job* stalled_of_heaviest(const ph_core* core) {
     const struct link* const callers = &core->callers.all;
     const struct sender* heaviest = NULL;
@@ -134,9 +142,9 @@ static bool holds_up_other_tenants(const struct quotas* all, const struct tenant
                tenant->sums.held[INBOX_MESSAGES] + all->unknown.sums.held[INBOX_MESSAGES];
 }
 
-/* Frees a handler that is blocked on its reply stream and holds up other callers. First, the
- * handler may buffer more parts ahead of its caller, so that most streams complete. If the stream
- * then stalls, it fails. False: the handler stays blocked. */
+/* Frees a handler that is blocked on writing its reply stream and so holds up other callers. The
+ * handler is first allowed to buffer more parts, which lets most streams complete. If the buffer is
+ * full and the caller still does not read, the stream fails. False: the handler stays blocked. */
 static bool unblock(ph_core* core, struct job* job, uint64_t held_up_for) {
     struct sender* const caller = job->caller;
     const bool is_hurried = core->now < caller->tenant->hurried_until;
@@ -152,7 +160,7 @@ static bool unblock(ph_core* core, struct job* job, uint64_t held_up_for) {
     caller->tenant->hurried_until = core->now + kHurried;
     caller->no_streams_until = core->now + kNoStreams;
     if (holds_up_other_tenants(&core->quotas, caller->tenant)) {
-        /* Otherwise the tenant could carry on under another agent id. */
+        /* Deny new streams to the whole tenant, or it could carry on under another agent id. */
         caller->tenant->no_streams_until = caller->no_streams_until;
     }
     end_unread(core, job);

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A lost request that must not be retried can go to another provider only if the first one refuses
- * it. A drained provider therefore pings its callers before it exits, and a caller withholds the
- * ACK of that ping while it has such a request. */
+/* Pings that a provider sends to its callers after it has drained, before it exits. A request that
+ * must not run twice can go to another provider only after the first provider has refused it, and
+ * that needs the first provider alive. A caller therefore withholds the ping's ACK while it has
+ * such a request unacknowledged, and the provider waits for that ACK. */
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
 
-static const uint64_t kOutageMax = 15000 * MS; /* the longest outage that closing pings outlast */
+/* How long a closing provider retransmits its pings to callers, to outlast a router outage. */
+static const uint64_t kOutageMax = 15000 * MS;
 
 static bool may_send_request(const ph_core* core, const struct path* peer) {
     const struct sender* const caller = &peer->sender;
@@ -18,7 +20,7 @@ void closing_pings_send(ph_core* core) {
     const struct link* const paths = &core->deliveries.paths_by_age;
     for (struct link *at = paths->previous, *previous; at != paths; at = previous) {
         const struct path* const peer = CONTAINER_OF(at, struct path, by_age);
-        previous = at->previous; /* a ping moves the path to the end */
+        previous = at->previous; /* saved first: a ping moves `peer` to the end of the list */
         if (!may_send_request(core, peer)) {
             continue;
         }
@@ -45,7 +47,8 @@ bool closing_pings_are_pending(const ph_core* core) {
 }
 
 bool closing_ping_accept(struct path* provider, uint64_t now) {
-    /* Later messages of this provider's conversations select another provider. */
+    /* Mark the closing provider as gone, so that later messages of its conversations go to another
+     * provider. */
     path_set_gone(provider, true, now);
     const struct link* const all = &provider->deliveries;
     for (const struct link* at = all->next; at != all; at = at->next) {

@@ -7,25 +7,27 @@
 
 /* --- binding.c --- */
 void join_path(struct delivery* delivery, struct path* path);
-/* Starts sending the delivery to `receiver`; NULL: to its capability. A batch must already be cut
- * to suit that receiver. */
+/* Starts sending the delivery to the agent `receiver`, or if that is NULL, to the delivery's
+ * capability. A batch must already have been through batch_group_cut() for that receiver. */
 void delivery_send(ph_core* core, struct delivery* delivery, const ph_id* receiver);
 /* Like delivery_send(), for a request whose provider is expected to have an idle handler (a free
  * slot). If that provider declines, the router selects another. */
 void request_send_to_slot(ph_core* core, struct delivery* request, const ph_id* provider);
 /* Takes ownership of the probe and sends it. False: no memory. */
 bool probe_start(ph_core* core, struct delivery* probe);
-/* Takes ownership of a discovery probe and starts it. `delivery` waits until the probe ends. */
+/* Takes ownership of `discovery_probe`, which finds the receiver for `delivery`, and starts it.
+ * `delivery` is not sent until the probe ends. */
 void delivery_await(ph_core* core, struct delivery* delivery, struct delivery* discovery_probe);
 void status_probes_end(ph_core* core, struct link* status_probes);
 void search_history_end(ph_core* core, struct delivery* delivery);
-/* Frees the search and ends its probes. */
+/* Frees a search for the provider that has a message, and ends the search's probes. */
 void search_end(ph_core* core, struct search* search);
-/* Removes the delivery from its path. Its frames stay in flight. */
+/* Detaches the delivery from `delivery->path`. Frames that it has sent still count as in flight. */
 void leave_path(ph_core* core, struct delivery* delivery);
 /* Removes the delivery from its path, forgets its frames in flight, and ends its probes. */
 void delivery_unbind(ph_core* core, struct delivery* delivery);
-/* Ends the delivery without notifying anyone. delivery_finish() also handles the consequences. */
+/* Ends the delivery without notifying anyone. Use delivery_finish() to also report the outcome and
+ * to release the messages that wait for this one. */
 void delivery_close(ph_core* core, struct delivery* delivery, bool arrived);
 
 /* --- providers.c --- */
@@ -33,12 +35,13 @@ void delivery_close(ph_core* core, struct delivery* delivery, bool arrived);
 void keep_provider(const struct delivery* delivery, const struct path* peer);
 /* Addresses the delivery's further frames to this provider. */
 void delivery_bind(ph_core* core, struct delivery* delivery, struct path* peer);
-/* Returns the delivery to WAITING, so that it can be sent anew. If it may have arrived, this uses
- * up a retry. */
+/* Returns the delivery to the state WAITING, so that it can be sent anew. If the message may
+ * already have reached a provider, this uses up one of its retries. */
 void delivery_reset(ph_core* core, struct delivery* delivery);
 /* Holds back a queued message until a probe has found a live provider for it. */
 void provider_select(ph_core* core, struct delivery* delivery);
-/* Counts a request that the provider has accepted. The provider is pinged while it holds any. */
+/* Counts a request that the provider `peer` has accepted. The provider is pinged periodically while
+ * any accepted request awaits its reply. */
 void provider_watch(ph_core* core, struct path* peer);
 void provider_watch_due(ph_core* core, struct path* peer);
 /* Pings a provider. An error from a router shows that the provider is gone; the provider's ACK
@@ -46,20 +49,22 @@ void provider_watch_due(ph_core* core, struct path* peer);
 void provider_ping(ph_core* core, struct path* peer);
 /* Like provider_ping(), from a provider to its caller. Access rules treat this ping as a reply. */
 void caller_ping(ph_core* core, struct path* peer);
-/* Tells `agent` to drop its fragments of a message that it will never get in full. NULL: the
- * provider of the message's conversation. */
+/* Tells `agent` to drop its fragments of a message that it will never get in full. If `agent` is
+ * NULL, the notice goes to the provider that routers select for the message's conversation. */
 void release_fragments(ph_core* core, const struct delivery* delivery, const ph_id* agent);
 
 /* --- last_retries.c --- */
-/* Whether this is the request's last retry, and its capability's providers have queues. */
+/* Whether the request must wait here for an idle provider: this is its last retry, and providers of
+ * its capability have recently had requests queued, or other last retries are waiting. */
 bool last_retry_must_wait(const ph_core* core, const struct delivery* request);
 /* Holds the request until a provider has an idle handler, or until the request's timer fires. Call
  * it after delivery_reset(). */
 void last_retry_wait(ph_core* core, struct delivery* request);
-/* Ends the wait and sends the request to `provider`; NULL: the router selects one. */
+/* Ends the wait of last_retry_wait() and sends the request to `provider`. If that is NULL, the
+ * router selects a provider. */
 void last_retry_send(ph_core* core, struct delivery* request, const ph_id* provider);
-/* Sends those of the pool's waiting last retries that must fail if the capability has no provider.
- * The router selects their provider. */
+/* Ends last_retry_wait() for the pool's FAIL_IF_ABSENT requests, and sends them to the capability.
+ * The router then either selects a provider or reports that there is none. */
 void last_retries_give_up(ph_core* core, struct pool* pool);
 
 /* --- batch_cutting.c --- */
@@ -67,7 +72,8 @@ void last_retries_give_up(ph_core* core, struct pool* pool);
 enum { ALONE_MS = 10000 };
 
 bool takes_batches(const struct path* peer);
-/* Whether a batch for the agent may carry this trace context. Releases before 1.4.0 can lose it. */
+/* Whether a batch to `peer` may carry this trace context. True if there is no context, or the peer
+ * has announced support: clients before release 1.4.0 can lose the trace context of a batch. */
 bool keeps_batch_trace(const struct path* peer, const struct trace* trace);
 void pause_batches(struct path* capability, uint64_t time, uint64_t now);
 /* The payload bytes available to a batch on this path. */
@@ -75,39 +81,42 @@ size_t batch_room(const ph_core* core,
                   const struct path* path,
                   const ph_address* to,
                   const struct trace* trace);
-/* Cuts a batch, if necessary, before it is sent to `receiver`; NULL: to the capability. True: the
- * batch has ended, and its pieces have replaced it. */
+/* Splits a batch if it cannot be sent whole to `receiver` (NULL: to the capability). Returns true
+ * if the batch has ended and its pieces have replaced it, or false if it is unchanged. */
 bool batch_group_cut(ph_core* core, struct delivery* batch, const ph_id* receiver);
 /* Ends the batch and sends each message individually to `receiver`; NULL: to the capability. */
 void batch_group_send_singly(ph_core* core, struct delivery* batch, const ph_id* receiver);
 /* Unlinks a batch group's first message (its lead) from the rest (its followers). `delivery` is
  * either of the two. Returns the other, or NULL if there is none. */
 struct delivery* batch_group_separate(struct delivery* delivery);
-/* Sends the followers of overdue leads individually. */
+/* Finds the batch groups whose first message (the lead) is overdue for an ACK, and sends their
+ * other messages individually. */
 void leads_due(ph_core* core);
 
 /* --- sequences.c --- */
-/* Like delivery_send(), but it cuts a batch first. */
+/* Like delivery_send(), but first splits a batch that cannot be sent whole to `receiver`. */
 void delivery_dispatch(ph_core* core, struct delivery* delivery, const ph_id* receiver);
 /* Detaches `lead`, the first message of a batch group, because a policy redirects it. The group's
  * other messages are dispatched with a new first message. */
 void batch_group_dismiss_lead(ph_core* core, struct delivery* lead);
-/* Takes ownership of the delivery, and sends it or queues it in its sequence. False: no memory. */
+/* Takes ownership of the delivery, and sends it or queues it behind the earlier messages of its
+ * conversation. False: no memory. */
 bool delivery_start(ph_core* core, struct delivery* delivery);
-/* Whether the sequence's provider is gone, and holds no request that the next message would
- * overtake. */
+/* Whether an ordered conversation may switch providers: `provider` is gone, and none of the
+ * conversation's messages is still pending there, where the next message could overtake it. */
 bool sequence_may_leave(const struct sequence* sequence, const struct path* provider);
 /* Sends the sequence's waiting messages, as far as ordering allows. */
 void sequence_advance(ph_core* core, struct sequence* sequence);
 void leave_sequence(ph_core* core, struct delivery* delivery, bool arrived);
-/* Removes the delivery from its sequence, if it has one, and makes it unordered. */
+/* Removes the delivery from its conversation's ordered sequence, if any, so that it is no longer
+ * ordered with the other messages. */
 void sequence_detach(ph_core* core, struct delivery* delivery);
 /* Whether the request may move away from a silent provider now. The requests of a conversation move
  * one at a time. */
 bool sequence_may_depart(const struct delivery* request);
 void sequence_depart(ph_core* core, struct delivery* request);
-/* Lets the conversation's later messages proceed after sequence_depart(): another provider has
- * accepted `request`, or `request` has ended. */
+/* Call it when `request`, which sequence_depart() took from a silent provider, has ended or another
+ * provider has accepted it. The conversation's later messages may then proceed. */
 void sequence_end_departure(ph_core* core, struct delivery* request);
 /* Records that the provider has acknowledged the request, so only the reply is outstanding. */
 void mark_accepted(ph_core* core, struct delivery* request);
@@ -120,86 +129,96 @@ void batch_groups_send_to(ph_core* core, const ph_id* capability);
 uint64_t batch_groups_due(ph_core* core, uint64_t until);
 
 /* --- replies.c --- */
-/* Takes ownership of the reply and starts it; a NULL reply gives PH_NO_MEMORY. Without a `job`, the
- * reply keeps its own deadline, if it has one. */
+/* Takes ownership of `reply` and starts sending it. Returns PH_NO_MEMORY if `reply` is NULL. The
+ * reply gets the deadline of `job`, or keeps its own if `job` is NULL. */
 ph_error reply_delivery_start(ph_core* core,
                               const struct key* request,
                               struct job* job,
                               struct delivery* reply);
 
 /* --- suspects.c --- */
-enum { PROBE_WINDOW = 32 }; /* a search with more providers to ask paces its probes */
+/* When more providers than this must be asked whether they have a message, at most this many probes
+ * are in flight at a time. */
+enum { PROBE_WINDOW = 32 };
 
 enum { LISTING_MS = 2000 }; /* timeout of a query for providers */
 
-/* Queries the capability's providers while a message has no ACK. A provider that has started the
- * message may stall until its lease expires, and an older or restarted router then no longer lists
- * that provider. */
+/* Once a message's ACK is overdue, asks the router for the capability's providers, to note who may
+ * have the message. Later could be too late: a provider that has started the message may stall
+ * until its lease expires, and an older or restarted router then no longer lists that provider. */
 void search_note(ph_core* core, struct delivery* delivery);
-/* Abandons the query of search_note(), whose list exceeds one page. The router's record of former
- * providers replaces that list. */
+/* Abandons the provider query that search_note() started, because the list exceeds one page. A
+ * later search relies on the router's record of former providers instead. */
 void search_skip_note(ph_core* core, const ph_address* to);
 /* Handles the provider list that search_note() has asked for. */
 void search_noted(ph_core* core, const ph_id* capability, const struct listing* listing);
-/* Finds the message's search history, or starts one. NULL: no memory. */
+/* Returns the record of which providers have been asked about the message, and creates it if
+ * needed. NULL: no memory. */
 struct search_history* search_history_of(ph_core* core, struct delivery* delivery);
-/* Whether the provider may have the message. False if it has denied that, or has announced its
- * deregistration. */
+/* Whether the provider may have received the message. False if the provider has said that it has
+ * not, or has announced its deregistration since the message was first sent. */
 bool is_suspect(ph_core* core, const struct delivery* delivery, const ph_id* provider);
-/* Records that the receiver of a status probe does not have the message. */
+/* Records the response to `status_probe`: the probed provider does not have the message that the
+ * probe asked about. */
 void suspect_clear(ph_core* core, const struct delivery* status_probe);
-/* Iterates over the providers that may have the message and are no longer listed. `*at` starts at
- * 0. NULL: there are no more. */
+/* Iterates over the providers that may have the message, were in an earlier provider list, and are
+ * missing from `listing`. `*at` is the cursor and starts at 0. NULL: there are no more. */
 const ph_id* next_vanished(ph_core* core,
                            const struct delivery* delivery,
                            const struct listing* listing,
                            size_t* at);
 
 /* --- departures.c --- */
-/* Whether this provider may hold a message, and the router can tell whether the provider is
- * gone. */
+/* Whether to ask the router if the provider `peer` is gone for good: the fate of a message depends
+ * on that, and the router supports the query. */
 bool departure_matters(const ph_core* core, const struct path* peer);
 /* Asks the router whether the provider is gone, if departure_matters() and a query is due. */
 void departure_ask(ph_core* core, struct path* peer);
 void departure_told(ph_core* core, struct path* peer, const struct frame* reply);
-/* The router's verdict on a missing provider; PEER_MAY_RUN if there is no recent one. */
+/* Returns the router's recent answer to whether the missing provider `peer` is gone, or
+ * PEER_MAY_RUN if there is none. */
 enum departure_verdict departure_of(const ph_core* core, const struct path* peer);
 
 /* --- search.c --- */
-/* Starts a search for the provider that has the message. If no provider has it, the message goes to
- * `candidate`, which may be NULL. `offered`: how long the candidate's registration has been
- * unchanged. */
+/* Starts asking providers whether one of them already has the unacknowledged message. If none has,
+ * the message goes to the provider `candidate`, which may be NULL. `offered`: how long the
+ * candidate's registration has been unchanged, in microseconds. */
 void search_start(ph_core* core,
                   struct delivery* delivery,
                   const ph_id* candidate,
                   uint64_t offered);
 /* Looks for another provider for a request whose provider is silent. */
 void search_replacement(ph_core* core, struct delivery* request);
-/* Handles the end of a status probe: its provider has not seen the message, or is gone. */
+/* Handles the end of a probe that asked a provider whether it has a message. With PH_OK, the
+ * provider has not seen the message; any other `error` means that it is gone or did not respond. */
 void search_probe_responded(ph_core* core, struct delivery* probe, ph_error error);
-/* Starts the queries that searches wait for. */
+/* Asks the router for the provider lists that pending searches (see search_start()) need. */
 void searches_due(ph_core* core);
-/* Handles a provider list that exceeds one page. Searches that can ask for a shorter list, or have
- * already done so, stop waiting for this query and start another. */
+/* Call it when the provider list for `searches` exceeds one page. Searches that can ask for only
+ * the providers that the router may have chosen leave this query and start that shorter one.
+ * Searches that had already asked for the shorter list start a query for the full list. */
 void searches_meet_long_list(ph_core* core, struct link* searches);
 void paced_probes_send(ph_core* core);
 uint64_t paced_probes_due(const ph_core* core);
-/* Continues the searches whose provider query has ended. */
+/* Continues `searches` (see search_start()) now that their provider query has returned
+ * `listing`. */
 void searches_listed(ph_core* core, struct link* searches, const struct listing* listing);
 
 /* --- ending.c --- */
 /* Ends the delivery, and notifies whatever waits for it. Takes ownership of `reply`, which may be
  * NULL. */
 void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, ph_message* reply);
-/* Fails a delivery with `code`, or with PH_GONE if the code would wrongly imply that the message
- * was not delivered. */
+/* Fails a delivery with `code`. If `code` means "not delivered" but the message may have arrived,
+ * the error is PH_GONE instead. */
 void delivery_fail(ph_core* core, struct delivery* delivery, ph_error code);
-/* Fails the status probes to an agent that is gone, so that searches do not wait for it. */
+/* Fails the probes that ask `peer` whether it has a message. Call it when `peer` is gone, so that
+ * no search waits for its response. */
 void status_probes_fail(ph_core* core, const struct path* peer);
-/* Cancels the job, which may be NULL, and ends the deliveries of its reply and parts. */
+/* Cancels the job (an accepted request), and stops sending its reply and reply parts. `job` may be
+ * NULL. */
 void job_abandon(ph_core* core, struct job* job);
-/* Like job_abandon(), and sends the caller a failure. `attempt`: the last attempt number of the
- * job's reply, or 0. */
+/* Like job_abandon(), and sends the caller a failure reply. `attempt`: the number of the latest
+ * transmission of the job's reply, from which the failure counts on; 0 if no reply was sent. */
 void job_fail(
     ph_core* core, struct job* job, const char* text, const ph_header* headers, unsigned attempt);
 /* Fails the caller's jobs that arrived before `before` and have no reply yet, since no reply would
@@ -213,12 +232,13 @@ void deliveries_end(ph_core* core);
 
 /* --- callers.c --- */
 
-/* The longest gap between frames from a live peer that gets no ACKs and therefore backs off. */
+/* The longest gap between frames from a live peer whose retransmissions back off because it gets no
+ * ACKs. A caller that was heard within this time is alive even if routers report it as stopped. */
 enum { STOPPED_BUT_HEARD_MS = 2500 };
 
 void callers_open(struct callers* all);
-/* Whether the caller's frames still arrive although routers report it as gone. They may not have
- * learned of its new process yet. */
+/* Whether the caller's frames still arrive although routers report it as gone. This happens when
+ * the caller has restarted and the routers have not learned of its new process yet. */
 bool caller_outlives_errors(const ph_core* core, const struct path* caller);
 void caller_restarted(ph_core* core, struct sender* caller);
 /* Fails unread replies until `weight` more bytes fit in REPLY_BYTES_MAX. False: they do not fit. */
@@ -226,9 +246,10 @@ bool replies_make_room(ph_core* core, size_t weight);
 uint64_t callers_due(ph_core* core);
 
 /* --- moving.c --- */
-/* Sends the picked messages anew: to the agent `gone` again if `same` is set, or else to their
- * capabilities. Messages that cannot be retried fail with `code`. If a message is in a sequence,
- * all open messages of that sequence must be picked, in order. */
+/* Resends the deliveries in `picked`, which the agent `gone` can no longer handle. They go to their
+ * capabilities, or with `same`, to that agent's id again. Messages that cannot be retried fail with
+ * `code`. If one message of an ordered conversation is in `picked`, all of that conversation's open
+ * (sent but unacknowledged) messages must be too, in order. */
 void deliveries_move(
     ph_core* core, struct link* picked, struct path* gone, ph_error code, bool same);
 /* Sends an accepted request and the later requests of its conversation anew, because their provider
@@ -236,7 +257,8 @@ void deliveries_move(
 void request_take_back(ph_core* core, struct delivery* request, struct path* peer);
 
 /* --- unreachable.c --- */
-/* A conversation leaves a provider that is unreachable for this long: the default lease. */
+/* A conversation moves to another provider once routers have been unable to reach its provider for
+ * this long. The value is the default registration lease. */
 enum { UNREACHABLE_MS = 30000 };
 
 /* Moves messages and conversations away from an agent that routers cannot reach, where that is
@@ -251,7 +273,8 @@ void unreachable_listed(ph_core* core,
 /* --- timing.c --- */
 enum { STALL_MS = 500 }; /* a timer this late shows that the process has stalled */
 
-/* Whether this process has just stalled, so that its paths have counted too few expired RTOs. */
+/* Whether this process has recently been stalled, for example suspended. Its timers did not run
+ * meanwhile, so `path->timeouts` may understate how long a peer has been silent. */
 static inline bool has_stalled(const ph_core* core) {
     return core->now > add_saturating(core->deliveries.due_at, STALL_MS * MS) ||
            core->now < core->deliveries.stalled_until;
@@ -262,8 +285,10 @@ void deliveries_close(ph_core* core);
 
 /* --- closing_pings.c --- */
 
-/* Pings the callers that may have sent a request to this provider's id. */
+/* Call it before a drained provider exits. Pings each caller that may have a request in flight to
+ * this provider's id; the provider should stay until the pings have ended. */
 void closing_pings_send(ph_core* core);
 bool closing_pings_are_pending(const ph_core* core);
-/* Handles a closing ping at the caller. False: it must not be acknowledged yet. */
+/* Handles the ping by which `provider` announces that it is about to exit. Returns false if the
+ * ping must not be acknowledged yet, because a request still needs that provider's refusal. */
 bool closing_ping_accept(struct path* provider, uint64_t now);

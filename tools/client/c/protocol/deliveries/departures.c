@@ -1,14 +1,18 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Asks the router whether a missing provider is gone, or may still run with a message. */
+/* Asks the router whether a provider that it no longer routes to has really ended, or may still be
+ * running and processing a message. */
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/registration/registration.h"
 
-/* Limits the open queries, which count against the router's registration rate. */
+/* Limit on concurrent queries about missing providers. They count against the router's rate limit
+ * for registration frames. */
 enum { DEPARTURE_QUERIES_MAX = 32 };
 
-/* Bounds of the interval between queries about one provider, which grows with its absence. */
+/* Bounds of the interval between queries about one missing provider. The interval grows with the
+ * time that the provider has been missing. */
 static const uint64_t kAskAgainMin = 50 * MS, kAskAgainMax = 1000 * MS;
-/* The router's verdict expires, since a new process may take the id. */
+/* How long the router's answer about a missing provider stays valid. It must expire, since a new
+ * process may take over the provider's id. */
 static const uint64_t kVerdictLasts = 3000 * MS;
 
 /* Whether the delivery needs to know for sure that its provider is gone. A request that is never

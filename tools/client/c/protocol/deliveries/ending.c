@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Ends deliveries, and handles the consequences for whatever depends on them. */
+/* Ends deliveries, reports their outcome, and continues or fails whatever waited for them. */
 #include <stdio.h>
 
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
 
-/* The header of a failure that an access rule has caused. Applications cannot set it in a
- * failure. */
+/* Name of the header that marks a failure reply as caused by an access rule. Applications cannot
+ * set this header in their own failure replies. */
 static const char kForbiddenHeader[] = "forbidden";
 
 /* Sends or fails the message that has waited for this probe. */
@@ -28,7 +28,7 @@ static void discovery_probe_ended(ph_core* core,
         delivery->origin->outage.has_extended = false;
         delivery_unbind(core, delivery);
         delivery_dispatch(core, delivery, NULL);
-    } else if (error == PH_NO_ANSWER) { /* the message's deadline was extended beyond the probe's */
+    } else if (error == PH_NO_ANSWER) { /* probe timed out; the message has a later deadline */
         const bool direct = is_direct(delivery);
         const ph_id receiver = delivery->path->id;
         delivery_unbind(core, delivery);
@@ -93,7 +93,8 @@ void job_fail(
         failure->priority = job->priority;
         failure->trace = job->trace;
         failure->deadline = job->deadline;
-        /* So that late errors for the reply match no open attempt. */
+        /* Continue the reply's attempt numbers, so that a late router error for the reply is not
+         * mistaken for a refusal of `failure`. */
         failure->copies.attempt = attempt;
     }
     reply_delivery_start(core, &job->key, NULL, failure);
@@ -109,8 +110,8 @@ static void tell_blocked(ph_core* core, struct job* job, ph_error cause, unsigne
     job_fail(core, job, text, code, attempt);
 }
 
-/* Sends the failures although the caller seems gone: it may be alive after all, and must not have
- * to wait for its timeout. */
+/* Sends a failure reply for each job even though the caller seems gone: the caller may be alive
+ * after all, and should not have to wait for its timeout. */
 void fail_jobs(ph_core* core, struct sender* caller, uint64_t before, ph_error cause) {
     while (!list_is_empty(&caller->awaiting_reply) &&
            CONTAINER_OF(caller->awaiting_reply.next, struct job, awaiting_reply)->came_at <
@@ -181,7 +182,8 @@ static void reply_ended(ph_core* core, const struct delivery* reply, ph_error er
          reply->code == PH_TOO_LARGE)) {
         tell_blocked(core, job, reply->code, reply->role == ROLE_REPLY ? reply->copies.attempt : 0);
         if (reply->code == PH_FORBIDDEN) {
-            /* If the ping is forbidden too, the caller's other requests end. */
+            /* If an access rule forbids this ping too, ping_ended() fails the caller's other
+             * jobs. */
             caller_ping(core, reply->origin);
         }
     }
@@ -250,7 +252,8 @@ void delivery_finish(ph_core* core, struct delivery* delivery, ph_error error, p
     }
     struct path* const path = delivery->path;
     const bool accepted = delivery->state == ACCEPTED;
-    delivery->route.last_receiver = last_receiver_of(delivery); /* even if that agent refused it */
+    /* Record the receiver for error reports, even if it has refused the message. */
+    delivery->route.last_receiver = last_receiver_of(delivery);
     delivery_close(core, delivery, error == PH_OK);
     sequence_end_departure(core, delivery);
     if (delivery->sequence != NULL) {
@@ -320,7 +323,8 @@ void status_probes_fail(ph_core* core, const struct path* peer) {
     }
 }
 
-/* Ends the newest delivery first, so that ending one does not send its successor. */
+/* Ends the newest delivery first. Ending an older one first would send the next message of its
+ * conversation. */
 void deliveries_end(ph_core* core) {
     struct link* const open = &core->deliveries.open;
     while (!list_is_empty(open)) {

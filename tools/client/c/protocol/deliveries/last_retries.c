@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Keeps the last retry of a request out of the providers' queues. A provider that crashes costs
- * each of its queued requests a retry, so a request that keeps crashing providers would otherwise
- * fail a whole backlog. pool/slot_search.c finds a free slot for the requests that wait here. */
+/* Holds a request's last retry at the caller until a provider has an idle handler, so that it never
+ * waits in a provider's queue. When a provider crashes, each request in its queue loses a retry, so
+ * one request that keeps crashing providers could otherwise fail all requests queued behind it.
+ * pool/slot_search.c finds the idle providers. */
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
 
-/* The longest wait for a provider with an idle handler. A request also waits at most half of the
- * time until its deadline. */
+/* The longest time that a request's last retry waits for a provider with an idle handler. It also
+ * waits at most half of the time left until its deadline. */
 static const uint64_t kWaitMax = 30000 * MS;
-/* Time from a provider's last ACK until it counts as gone. */
+/* Time allowed for detecting that a provider is gone, counted from its last ACK. */
 static const uint64_t kDetection = 2000 * MS;
 
 static bool is_last_retry(const struct delivery* request) {

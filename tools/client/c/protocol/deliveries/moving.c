@@ -3,8 +3,8 @@
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 
-/* Gives the sequence a new id, since the next provider does not know the sequence numbers so
- * far. */
+/* Restarts a conversation's numbering under a new random id (`run`), since the next provider has
+ * not seen the earlier sequence numbers. `same`: keep sending to the same agent id. */
 static void restart_sequence(ph_core* core, struct sequence* sequence, bool same) {
     for (struct link* at; (at = list_take(&sequence->open)) != NULL;) {
         struct delivery* const delivery = CONTAINER_OF(at, struct delivery, place.link);
@@ -15,7 +15,8 @@ static void restart_sequence(ph_core* core, struct sequence* sequence, bool same
     sequence->run = (uint32_t)random_id(core);
 }
 
-/* Whether the request has left a silent provider that its conversation may still be using. */
+/* Whether the request must be resent apart from its conversation. It moved from a silent provider
+ * to `gone`, and the conversation may still be bound to that silent provider. */
 static bool must_avoid_receiver(const struct delivery* request, const struct path* gone) {
     const struct sequence* const sequence = request->sequence;
     return request->state == ACCEPTED && request->has_left_silent_provider && sequence != NULL &&
@@ -30,7 +31,7 @@ void deliveries_move(
         struct delivery* const delivery = CONTAINER_OF(at, struct delivery, picked);
         struct sequence* const sequence = delivery->sequence;
         previous = at->previous;
-        if (delivery->state == ENDED) { /* a probe that has ended with its message */
+        if (delivery->state == ENDED) { /* a probe that was closed along with its message */
             list_remove(at);
             continue;
         }

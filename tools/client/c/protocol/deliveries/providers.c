@@ -4,19 +4,20 @@
 #include "protocol/transport/transport.h"
 
 static const uint64_t kWatch = 500 * MS; /* ping interval while a provider holds requests */
-/* On a saturated uplink, a provider is pinged only after this long without an ACK, or after
- * kProviderPing and one RTT without any frame. */
+/* While the link to the router is congested or rate-limited, a provider is pinged only after this
+ * long without an ACK from it, or after kProviderPing plus one RTT without any frame from it. */
 static const uint64_t kWatchSaturated = 3000 * MS;
 /* A live provider pings a silent caller within this time; see needs_ping(). */
 static const uint64_t kProviderPing = 750 * MS;
 static const uint64_t kPing = 3000 * MS; /* how long a ping is retransmitted */
-/* Lifetime of a CANCEL probe. After that, the receiver can evict the fragments by itself. */
+/* How long the probe that tells a receiver to drop a message's fragments (CANCEL) is retransmitted.
+ * After this time, the receiver can evict the fragments by itself. */
 static const uint64_t kRelease = 2000 * MS;
 
 void keep_provider(const struct delivery* delivery, const struct path* peer) {
     struct sequence* const sequence = delivery->sequence;
-    /* While a message of the sequence is in flight to the capability, only the ACK of that message
-     * selects the provider. */
+    /* Bind the conversation to `peer`, unless another of its messages is in flight to the
+     * capability. In that case, the ACK of that message decides the provider. */
     if (sequence != NULL && !sequence->direct &&
         (is_numbered(delivery) || first_open(sequence) == NULL)) {
         sequence->basic = peer->basic;
@@ -28,13 +29,15 @@ void keep_provider(const struct delivery* delivery, const struct path* peer) {
 void delivery_bind(ph_core* core, struct delivery* delivery, struct path* peer) {
     struct path* const before = delivery->path;
     if (before == peer) {
-        if (is_numbered(delivery)) { /* see replace_provider() */
+        if (is_numbered(delivery)) {
+            /* replace_provider() may have left the conversation without a provider. */
             keep_provider(delivery, peer);
         }
         return;
     }
     if (!is_direct(delivery) && core->now < peer->sizing.raise_at) {
-        /* First frames to the capability must fit every provider's path. */
+        /* `peer` has a reduced path MTU. Apply it to the capability too, since frames addressed to
+         * the capability may go to any provider. */
         size_lower(core, before, peer->sizing.datagram_bytes);
     }
     leave_path(core, delivery);
@@ -104,7 +107,8 @@ static void ping(ph_core* core, struct path* peer, uint16_t flags) {
         probe->deadline = now + kPing;
         peer->pinged_at = now;
         if (is_listed(&peer->ack_pending_late)) {
-            /* ACK retained replies first, or the ping would request them again. */
+            /* Send the delayed ACKs for this provider's replies first. The provider takes a ping as
+             * a sign that its unacknowledged replies were lost, and would resend them. */
             acks_send_to(core, peer);
         }
         peer->ping = probe_start(core, probe) ? probe : NULL;
@@ -122,8 +126,8 @@ void caller_ping(ph_core* core, struct path* peer) {
 void provider_watch_due(ph_core* core, struct path* peer) {
     if (core->now >= peer->watch_at) {
         peer->watch_at = peer->accepted != 0 ? core->now + kWatch : NEVER;
-        /* A live provider pings a silent caller, so a caller with a saturated uplink can wait for
-         * that ping. */
+        /* A live provider pings a caller that has gone silent. While the link to the router is
+         * saturated, this caller can therefore wait for that ping instead of sending its own. */
         const uint64_t silent_at =
             min_u64(peer->sender.frame_at + kProviderPing + core->registration.schedule.rtt,
                     peer->heard_at + kWatchSaturated);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Finds out whether any provider already has a message, before a provider that has not seen the
- * message may start it. Searches for one capability share a query. A failed search restarts with
- * the next NOT_SEEN ACK. */
+/* Searches for the provider that has a message to a capability whose ACK is missing. A provider
+ * that first sees the message as a retransmission responds NOT_SEEN, and may start it only after a
+ * search has shown that no other provider has it. Searches for one capability share the query that
+ * lists its providers. A failed search restarts with the next NOT_SEEN ACK. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
@@ -9,14 +10,17 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-/* How much longer a provider query may take to reach the router than the message took. */
+/* Safety margin when asking the router which providers it had when a message was sent: the query
+ * may take this much longer to reach the router than the message did. */
 static const uint64_t kSlack = 50 * MS;
 static const uint64_t kNews = 2000 * MS; /* time for a registration to reach all routers */
 
-/* Interval between searches while the router is unsettled. */
+/* Interval between searches while the router reports that its tables have not converged. It is
+ * short so that a request lost with its router waits little longer than the new router needs. */
 static const uint64_t kSettling = 150 * MS;
-/* If a search lasts longer than both this time and four RTOs, its candidate provider is stale, and
- * the router selects a provider again. */
+/* A search ends by sending the message to a provider that was chosen at its start (the candidate).
+ * If the search lasts longer than both this time and four RTOs, that choice is stale, and the
+ * router selects a provider again. */
 static const uint64_t kFreshCandidate = 100 * MS;
 static const uint64_t kRecheck = 30 * MS; /* time for a router to announce a new provider */
 
@@ -36,8 +40,9 @@ static void add(ph_core* core, struct delivery* delivery, const ph_id* candidate
     }
 }
 
-/* With consistent hashing, the first copy went to the candidate or to a provider that is now
- * unavailable, unless the candidate is new. In all other cases every provider is asked. */
+/* Normally only unavailable providers need asking: with consistent hashing, the message's first
+ * transmission went either to `candidate` or to a provider that has since become unavailable. Every
+ * provider is asked if that may not hold, for example because the candidate is new. */
 void search_start(ph_core* core,
                   struct delivery* delivery,
                   const ph_id* candidate,
@@ -57,14 +62,16 @@ void search_start(ph_core* core,
 void search_replacement(ph_core* core, struct delivery* request) {
     if (request->search.running != NULL && !list_is_empty(&request->search.running->probes) &&
         has_retries(request)) {
-        search_end(core, request->search.running); /* the silent provider will not respond */
+        /* The running search is waiting for the silent provider, which will not respond. */
+        search_end(core, request->search.running);
     }
     if (request->search.running == NULL && sequence_may_depart(request)) {
         add(core, request, is_direct(request) ? &request->path->id : NULL, 0);
     }
 }
 
-/* The candidate may have closed or died while the search waited for another provider. */
+/* Whether the provider that was to get the message after the search (the candidate) is gone, or may
+ * have closed or died because the search took long. */
 static bool has_stale_candidate(ph_core* core, const struct search* search) {
     const struct path* const path = search->delivery->path;
     const struct path* const peer =
@@ -78,12 +85,13 @@ static bool has_stale_candidate(ph_core* core, const struct search* search) {
 static void conclude(ph_core* core, struct search* search) {
     struct delivery* const delivery = search->delivery;
     struct path* const peer = search->has_candidate ? path_get(core, &search->candidate) : NULL;
-    /* A search after a refusal may find the same dead providers again. They cost only one retry. */
+    /* `gone` is a digest of the dead providers that this search found. A repeated search may find
+     * the same ones, and they must not cost the message a second retry. */
     const uint32_t gone = search->gone;
     const bool found_gone = gone != 0 && gone != delivery->search.gone_counted;
     const bool selects_again = has_stale_candidate(core, search);
     search_end(core, search);
-    if (found_gone && !has_retries(delivery)) { /* the delivery's timer fails it */
+    if (found_gone && !has_retries(delivery)) { /* no retry left: expire the message now */
         delivery->code = PH_NO_PROVIDER;
         delivery->deadline = core->now;
         delivery_set_timer(core, delivery);
@@ -114,7 +122,8 @@ static void conclude(ph_core* core, struct search* search) {
     }
 }
 
-/* The start of the period in which a router may have forwarded the first copy. */
+/* Returns the earliest time at which a router may have chosen a provider for the message's first
+ * transmission, with a safety margin. The provider query covers the time since then. */
 static uint64_t period_start(const ph_core* core, const struct delivery* delivery) {
     const uint64_t first_at = delivery->copies.first_at;
     const uint64_t slack =
@@ -122,9 +131,9 @@ static uint64_t period_start(const ph_core* core, const struct delivery* deliver
     return first_at - min_u64(first_at, slack);
 }
 
-/* Lists the providers again. Another router may have given the message's first copy to a provider
- * that was too new for the first list. Now that the listed providers have responded, that copy can
- * no longer be on its way to a router. */
+/* Queries the providers a second time. Another router may have given the message's first
+ * transmission to a provider that was too new for the first list. Now that the listed providers
+ * have responded to their probes, that transmission can no longer be on its way to a router. */
 static void recheck(ph_core* core, struct search* search) {
     const ph_address* const to = &search->delivery->to;
     struct query* query = search->narrowing == NARROW ? NULL : core->queries;
@@ -157,9 +166,9 @@ static void proceed_if_all_responded(ph_core* core, struct search* search) {
     }
 }
 
-/* The lease of a provider that has the message may expire just as the provider is probed. If the
- * message has had no ACK at all, the search then starts over, unless the router confirms that the
- * provider is gone. */
+/* A provider that routers no longer know may still have the message: its lease may have expired
+ * just as it was probed. If the message has had no ACK at all, the search is therefore abandoned
+ * and starts over later, unless the router confirms that the provider is gone. */
 void search_probe_responded(ph_core* core, struct delivery* probe, ph_error error) {
     struct search* const search = probe->search.running;
     list_remove(&probe->search.link);
@@ -171,7 +180,8 @@ void search_probe_responded(ph_core* core, struct delivery* probe, ph_error erro
     }
     core->paced_probes.open -= core->paced_probes.open != 0 ? 1 : 0;
     const ph_error code = error == PH_GONE ? probe->code : error;
-    /* A provider that was already gone at the last retry does not cost another one. */
+    /* Record a dead provider in `search->gone`, which costs the message a retry. Skip a provider
+     * that was already gone when the message was last retried. */
     if (code != PH_OK && !(probe->origin->gone &&
                            probe->origin->gone_since <= search->delivery->search.retried_at)) {
         search->gone += (uint32_t)(hash_id(&probe->to.id, 0) >> 32) | 1U;
@@ -188,7 +198,8 @@ static bool is_other(const ph_core* core, const struct search* search, const ph_
     return !same_id(provider, &search->candidate) && !same_id(provider, &core->id);
 }
 
-/* Sends a status probe to the provider if it may have the message. False: no memory. */
+/* Sends the provider a probe that asks whether it has the message, unless the answer is already
+ * known. False: no memory. */
 static bool ask_one(ph_core* core, struct search* search, const ph_id* provider) {
     if (!is_other(core, search, provider) || !is_suspect(core, search->delivery, provider)) {
         return true;
@@ -203,7 +214,8 @@ static bool ask_one(ph_core* core, struct search* search, const ph_id* provider)
     return true;
 }
 
-/* Defers the probe if the search is paced. False: no memory. */
+/* Like ask_one(). If the search has too many providers to probe at once, queues the provider for
+ * paced_probes_send() instead. False: no memory. */
 static bool ask_or_defer(ph_core* core, struct search* search, const ph_id* provider) {
     if (search->unasked == NULL) {
         return ask_one(core, search, provider);
@@ -212,8 +224,9 @@ static bool ask_or_defer(ph_core* core, struct search* search, const ph_id* prov
     return true;
 }
 
-/* Probes the listed providers. One that has the message acknowledges the message, which ends the
- * search. The others acknowledge the probe, and refuse a late copy from then on. */
+/* Asks each listed provider, by a probe, whether it has the message. A provider that has it
+ * acknowledges the message itself, which ends the search. The other providers acknowledge only the
+ * probe, and from then on refuse a delayed copy of the message. */
 static void ask(ph_core* core, struct search* search, const struct listing* listing) {
     struct search_history* const search_history = search_history_of(core, search->delivery);
     if (search_history != NULL) {
@@ -273,9 +286,9 @@ void paced_probes_send(ph_core* core) {
     }
 }
 
-/* Sends a request to another provider, although the current provider may be alive. A conversation's
- * first message stays in its sequence, or the next message could overtake it at the same
- * provider. */
+/* Sends a request to the provider `agent`, although its current provider may be alive. The request
+ * normally leaves its conversation's ordering. A conversation's first message, sent before a
+ * provider was bound, stays ordered, or the next message could overtake it at the new provider. */
 static void replace_provider(ph_core* core, struct delivery* request, const ph_id* agent) {
     if (!is_numbered(request) || request->sequence->direct) {
         sequence_depart(core, request);
@@ -295,15 +308,17 @@ static void choose_another(ph_core* core, struct search* search, const struct li
         chosen = is_other(core, search, &provider->id) ? provider : NULL;
     }
     search_end(core, search);
-    /* During the query, a part of the reply may have arrived, or an earlier request of the
-     * conversation may have moved to another provider. */
+    /* Check again that the request may move: during the provider query, a part of its reply may
+     * have arrived, or an earlier request of the conversation may have moved to another
+     * provider. */
     if (chosen != NULL && sequence_may_depart(request)) {
         replace_provider(core, request, &chosen->id);
     }
 }
 
-/* Whether the list has every provider that may have the message. An unsettled router may not know
- * all providers yet, so its list can be complete only for messages that it has forwarded itself. */
+/* Whether `listing` has every provider that may have the message. A router whose tables have not
+ * converged (`unsettled`) may not know all providers yet, so its list can be complete only for
+ * messages that it has forwarded itself. */
 static bool is_complete(const ph_core* core,
                         const struct delivery* delivery,
                         const struct listing* listing) {
@@ -312,7 +327,8 @@ static bool is_complete(const ph_core* core,
            (!listing->incomplete && !r->returning && delivery->copies.first_at >= r->joined_at);
 }
 
-/* Whether a provider that had the message may have disappeared, so that no probe can find out. */
+/* Whether the message may be at a provider that is missing from `listing`. Probing the listed
+ * providers then cannot prove that no provider has the message. */
 static bool has_lost_track(ph_core* core,
                            const struct delivery* delivery,
                            const struct listing* listing) {
@@ -329,8 +345,9 @@ static void list_again(ph_core* core, struct search* search) {
     core->searches_changed = true;
 }
 
-/* A shorter list requires the router that forwarded the message's first copy: only that router
- * knows which providers it could choose from. */
+/* The list can be narrowed to the providers that the router may have chosen for a message, but only
+ * if this agent still uses the router that forwarded the message's first transmission. No other
+ * router knows what the choices were. */
 void searches_meet_long_list(ph_core* core, struct link* searches) {
     for (struct link *at = searches->next, *next; at != searches; at = next) {
         struct search* const search = CONTAINER_OF(at, struct search, link);
@@ -353,13 +370,15 @@ void searches_listed(ph_core* core, struct link* searches, const struct listing*
                                                                     core->registration.joined_at)) {
             list_again(core, search);
         } else if (search->recheck == RECHECK_STARTED) {
-            ask(core, search, listing); /* if the query has failed, the first list stands */
+            /* If this second provider query has failed, the result from the first list stands. */
+            ask(core, search, listing);
         } else if (listing->failed ||
                    (search->flags != 0 && (!is_complete(core, search->delivery, listing) ||
                                            has_lost_track(core, search->delivery, listing)))) {
             if (listing->unsettled) {
                 search->delivery->search.scope = ASK_ALL;
-                /* Shorten the backoff as well, in case the next copy is lost too. */
+                /* The next retransmission restarts the search. Shorten the backoff as well, in case
+                 * that retransmission is lost. */
                 search->delivery->retry.wait = kSettling / 4;
                 delivery_retransmit_within(core, search->delivery, kSettling);
             }

@@ -53,8 +53,9 @@ static bool awaits_earlier_seq(const struct sequence* sequence) {
     return sequence->departed != NULL;
 }
 
-/* A conversation's messages enter the window one after another, so that other conversations are
- * served too. All wait until the first has found a provider. */
+/* Whether the conversation's next waiting message may be sent. Its messages enter the send window
+ * one after another, so that other conversations are served too. All of them wait until the first
+ * message has found a provider. */
 static bool may_send_next(const struct sequence* sequence) {
     const struct delivery* const first = first_open(sequence);
     return first == NULL ||
@@ -127,8 +128,9 @@ void leave_sequence(ph_core* core, struct delivery* delivery, bool arrived) {
     }
     struct delivery* const first = first_open(sequence);
     if (was_first && first != NULL && first->state == OUT_OF_ORDER) {
-        /* The ACK of `first` may be lost, or the receiver must learn that nothing precedes it any
-         * more. */
+        /* The receiver holds `first` back until its predecessors arrive, and none is left.
+         * Retransmit `first`: either its final ACK may get lost, or the receiver must be told to
+         * stop waiting for a predecessor that will never come. */
         delivery_retransmit(
             core, first, OUT_OF_ORDER, !arrived || first->place.seq != delivery->place.seq + 1);
     }
@@ -147,8 +149,9 @@ void sequence_detach(ph_core* core, struct delivery* delivery) {
     }
 }
 
-/* Returns the sequence's message that is next to move away from the silent provider `from`, or
- * NULL. Later messages cannot pass an unacknowledged one, which another provider may still get. */
+/* Returns the conversation's message that is next to move away from the silent provider `from`, or
+ * NULL. Accepted requests go first, then the oldest unacknowledged message. Later messages must not
+ * move before that one, since it may still go to another provider too. */
 static struct delivery* next_to_depart(const struct sequence* sequence, const struct path* from) {
     for (struct link* at = sequence->accepted.next; at != &sequence->accepted; at = at->next) {
         struct delivery* const each = CONTAINER_OF(at, struct delivery, place.link);
@@ -186,7 +189,8 @@ void sequence_end_departure(ph_core* core, struct delivery* request) {
     --sequence->users;
     struct delivery* const first = first_open(sequence);
     if (first != NULL && first->state == OUT_OF_ORDER) {
-        /* The silent provider has resumed, and holds `first` back as out of order. */
+        /* The provider that had gone silent is responding again, and holds `first` back for the
+         * request that has moved away. A retransmission tells it to stop waiting. */
         delivery_retransmit(core, first, OUT_OF_ORDER, true);
     }
     struct delivery* const next = next_to_depart(sequence, path_find(core, &sequence->receiver));
@@ -208,8 +212,8 @@ void mark_accepted(ph_core* core, struct delivery* request) {
     if (request->sequence != NULL) {
         leave_sequence(core, request, true);
     } else if (request->place.left != NULL) {
-        /* A request that has moved to another provider rejoins its sequence, in case it moves
-         * again. */
+        /* The request left its conversation's sequence when it moved to this provider. Put it back,
+         * so that it keeps its order if it has to move again. */
         request->sequence = request->place.left;
         ++request->sequence->users;
     }

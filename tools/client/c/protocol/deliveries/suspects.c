@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Tracks which providers may have a message to a capability that got no ACK. */
+/* Tracks which providers may have received a message that was sent to a capability and has not been
+ * acknowledged. */
 #include <stdlib.h>
 
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-/* survey_all() asks about no further message once it has counted this many status probes. */
+/* Limit on the probes of one survey_all() call, which asks providers about unacknowledged messages.
+ * The limit is checked between messages, so the last message may exceed it. */
 enum { SURVEY_PROBES = 1024 };
 
-/* A message is silent after the longer of this time and two RTOs without an ACK. Any lease is
- * longer. */
+/* A message's ACK is overdue (state SILENT) after the longer of this time and two RTOs. This is
+ * shorter than any lease, so the provider that has the message is still registered. */
 static const uint64_t kSilent = 100 * MS;
 
 static int by_id(const void* first, const void* second) {
@@ -87,8 +89,9 @@ static bool is_listed_suspect(ph_core* core,
            is_suspect(core, delivery, &listed->id);
 }
 
-/* Asks the listed providers about the message while they are still registered, so that a provider
- * that goes silent later does not block the search. Returns an upper bound on the probes sent. */
+/* Asks the capability's providers early whether they have the message, while they are still
+ * registered. A provider that says no and later goes silent then cannot block the search for the
+ * message. Returns an upper bound on the number of probes sent. */
 static size_t survey(ph_core* core, struct delivery* delivery) {
     const struct path* const path = delivery->path;
     if (delivery->state != RETRANSMITTING || is_probe(delivery) || is_redirected(delivery) ||

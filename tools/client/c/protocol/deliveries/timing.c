@@ -6,11 +6,12 @@
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
 
-/* How long has_stalled() stays true after a stall: time for the RTOs of silent agents to
- * expire. */
+/* How long has_stalled() stays true after this process resumes from a stall. It gives the RTOs for
+ * silent peers time to expire. */
 static const uint64_t kAfterStall = 1000 * MS;
 
-/* Records how far the delivery had come at its deadline. */
+/* Records why the delivery has timed out, for the error report: how far the message got, and the
+ * latest refusal. */
 static void note_cause(const ph_core* core, struct delivery* delivery, const struct path* path) {
     delivery->retry.refusal = path->code != PH_OK ? (uint8_t)path->code : delivery->retry.refusal;
     if (delivery->state == ACCEPTED) {
@@ -37,7 +38,7 @@ static void expire(ph_core* core, struct delivery* delivery) {
             return;
         }
     }
-    if (delivery->code != PH_OK) { /* a search found a provider gone, and no retry is left */
+    if (delivery->code != PH_OK) { /* set by search.c: the provider is gone, no retry is left */
         delivery_fail(core, delivery, delivery->code);
         return;
     }
@@ -105,7 +106,8 @@ static void wake(ph_core* core, struct delivery* delivery) {
                 IF_SILENT_MS * MS) {
         search_replacement(core, delivery);
     } else if (delivery->state == ACCEPTED && delivery->sequence != NULL) {
-        /* The request's provider may be reachable again. */
+        /* The conversation's later messages may be waiting because this request's provider was
+         * unreachable. It may be reachable again. */
         sequence_advance(core, delivery->sequence);
     }
     delivery_set_timer(core, delivery);

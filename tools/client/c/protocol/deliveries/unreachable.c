@@ -17,9 +17,9 @@ static bool leads_conversation(const struct delivery* delivery) {
            first_open(delivery->sequence) == delivery;
 }
 
-/* Queries the capability's providers. A caller that was idle does not know since when `peer` has
- * been unreachable. The router knows, and omits a provider that is unreachable for
- * UNREACHABLE_MS. */
+/* Asks the router for the capability's providers, to find an alternative to the unreachable `peer`.
+ * The result also shows how long `peer` has been unreachable, which a caller that was idle cannot
+ * know: the router omits a provider that has been unreachable for UNREACHABLE_MS. */
 static void list_alternatives(ph_core* core, const struct path* peer, const ph_address* to) {
     for (const struct query* each = core->queries; each != NULL; each = each->next) {
         if (same_id(&each->unreachable, &peer->id) && same_id(&each->to.id, &to->id)) {
@@ -51,8 +51,9 @@ void unreachable_leave(ph_core* core, struct path* peer) {
     deliveries_move(core, &moved, peer, peer->code, false);
 }
 
-/* Whether moving the sequence to another provider would help at least one message, and would not
- * fail a message that a router's error may still show to be undelivered. */
+/* Whether to move the conversation away from its unreachable provider now. Moving fails the
+ * messages that may have arrived, so it must help at least one other message. It also waits while a
+ * router's error may still prove that such a message did not arrive. */
 static bool is_worth_moving(const ph_core* core, const struct sequence* sequence) {
     bool helps = !list_is_empty(&sequence->waiting);
     for (const struct link* at = sequence->open.next; at != &sequence->open; at = at->next) {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Creates deliveries, finds them by their ids, and counts their bytes and copies. */
+/* Creates deliveries (the state of outgoing messages), finds them by their ids, and tracks their
+ * unacknowledged bytes and refused transmissions. */
 #include <stdlib.h>
 
 #include "protocol/base/memory.h"
@@ -187,8 +188,9 @@ enum timeout_cause request_progress(const ph_core* core, const struct delivery* 
     if (queue->state == QUEUE_UNKNOWN || !is_responsive(core, request->path)) {
         return PROVIDER_HAS_IT;
     }
-    /* The provider's queue status reports a request addressed to its id only if no older request
-     * for a capability is queued. */
+    /* The provider reports only the head of its queue, and reports a request addressed to its id
+     * only if no older request for a capability is queued. If the head is of the other kind than
+     * this request, the report may therefore not show whether this request is still queued. */
     const bool is_for_id = request->to.capability[0] == 0;
     if (queue->state == QUEUE_OCCUPIED && is_for_id != queue->head_is_for_id &&
         (is_for_id || is_behind_head(request))) {

@@ -5,8 +5,9 @@
 #include "protocol/common/common.h"
 #include "protocol/transport/transport.h"
 
-/* Whether the fragments carry TLV_PART, which states this agent's incarnation. A final reply needs
- * that TLV too, since the next incarnation may reply to the same request. */
+/* Whether the fragments of this reply or reply part carry TLV_PART, which identifies this agent's
+ * process (its incarnation). A final reply needs that TLV too, since a restarted process may reply
+ * to the same request, and the two replies' fragments must not be mixed. */
 static bool has_origin(const struct delivery* delivery) {
     return delivery->job != NULL && delivery->job->extended;
 }
@@ -36,8 +37,9 @@ static size_t write_tlvs(const ph_core* core, const struct delivery* delivery, u
     return (size_t)(at - tlvs);
 }
 
-/* Receivers delay the ACK of an unfragmented request or reply, and a few jumbo frames fill a
- * window. Such a message therefore never becomes a single jumbo frame. */
+/* Whether the receiver delays this message's ACK if it arrives in one frame, as for requests and
+ * replies. A few jumbo frames fill the send window, which would then stall until the delayed ACK.
+ * Such a message is therefore never sent as a single jumbo frame. */
 static bool has_delayed_ack(const struct delivery* delivery) {
     return delivery->role == ROLE_REQUEST || delivery->role == ROLE_REPLY;
 }
@@ -103,8 +105,9 @@ bool delivery_fragment(ph_core* core, struct delivery* delivery) {
     return true;
 }
 
-/* Counts a copy of the first frame, and returns its flags. No message is complete without this
- * frame, so errors and ACKs for it tell whether the message can have arrived. */
+/* Records a transmission of the message's first frame, and returns the header flags for it. No
+ * message is complete without its first frame, so the errors and ACKs for that frame tell whether
+ * the message can have arrived. */
 static uint16_t count_attempt(struct delivery* delivery, uint64_t now) {
     const struct path* const path = delivery->path;
     unsigned flags = WANT_ERROR;
@@ -169,7 +172,7 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index) {
     if (index == 0) {
         frame.flags |= count_attempt(delivery, now);
     } else if (retransmitted) {
-        frame.flags |= WANT_ERROR; /* a policy may drop just this fragment */
+        frame.flags |= WANT_ERROR; /* a router policy may drop just this fragment */
         delivery->fragments.resent = true;
     }
     const size_t first = (size_t)index * delivery->fragments.bytes;

@@ -6,9 +6,10 @@ enum { WORTH_A_PROBE = 8 };
 
 _Static_assert((int)GSO_BATCH_BYTES == (int)OUTPUT_SLICE, "a slice of output fills one GSO batch");
 
-/* The least time from a successful probe to the next early heartbeat. */
+/* Minimum time after a successful GSO probe before a heartbeat is sent early as another probe. */
 static const uint64_t kAfterSuccess = 100 * MS;
-/* The least time from a failure to the next early heartbeat; it doubles with each failure. */
+/* First and longest pause after a GSO failure, before a heartbeat is sent early as another probe.
+ * The pause doubles with each failure. */
 static const uint64_t kPauseFirst = 250 * MS, kPauseMax = 60000 * MS;
 
 void gso_failed(struct gso_state* gso, uint64_t now) {
@@ -22,7 +23,9 @@ void gso_follow(struct gso_state* gso, ph_core* core, uint64_t now) {
     if (gso->timeouts != core->deliveries.timeouts) {
         gso->timeouts = core->deliveries.timeouts;
         gso->pass &= !gso->used;
-        r->shares = false; /* the router may have been replaced by an earlier release */
+        /* Stop packing several frames into one datagram: the timeout may mean that the router was
+         * replaced by an earlier release, which cannot read such datagrams. */
+        r->shares = false;
     }
     if (!gso->probing || r->number != gso->number) {
         gso->probing = false;
@@ -62,10 +65,13 @@ bool gso_take_heartbeat(struct gso_state* gso, const ph_core* core) {
         return false;
     }
     if (gso->probing) {
-        /* The probe heartbeat is still unsent. A single copy would pass without testing GSO. */
+        /* The heartbeat that probes GSO has not left yet. It must still go as two copies, since a
+         * single datagram would be acknowledged without testing GSO. */
         return true;
     }
-    gso->pass &= gso->used; /* while GSO is unused, the router may be replaced unnoticed */
+    /* Turn GSO off if it was unused since the last heartbeat. It is not retested while unused, so
+     * the router could be replaced unnoticed. */
+    gso->pass &= gso->used;
     gso->probing = gso->used;
     gso->number = r->number;
     gso->used = false;

@@ -6,14 +6,18 @@
 enum {
     /* Ethernet, IPv4 and UDP headers, which a frame saves by sharing a datagram. */
     OUTER_BYTES = 42,
-    /* LITTLE_PADDING allows 1/16 of the frames' bytes as padding, plus the saved headers. */
+    /* With LITTLE_PADDING, a GSO batch's padding may be 1/16 of its frames' bytes, plus the
+     * OUTER_BYTES saved by each frame that shares a datagram. */
     PADDING_SHARE = 16,
     ETHERNET_MTU = 1500,
-    JUMBO_PADDING_MAX = 4096, /* bytes that one frame may add to a GSO batch of jumbo datagrams */
+    /* Padding bytes that one more frame may add to a GSO batch of jumbo datagrams. Beyond this,
+     * ANY_PADDING is treated as LITTLE_PADDING. */
+    JUMBO_PADDING_MAX = 4096,
 };
 
-/* A path may silently stop passing jumbo datagrams. Standard frames that are never retransmitted
- * must not be lost with them, so no GSO batch has frames of both these kinds. */
+/* Two kinds of frame that never share a GSO batch: jumbo frames of the acknowledged protocol, and
+ * standard-size frames that are never retransmitted. A network path may silently stop passing jumbo
+ * datagrams, and the second kind would be lost for good along with them. */
 enum { RELIABLE_JUMBO = 1, UNRELIABLE_STANDARD = 2 };
 
 static unsigned size_kind_of(const uint8_t* frame, size_t bytes) {
@@ -29,14 +33,15 @@ struct gso_batch gso_batch_of(const uint8_t* frame, size_t bytes) {
         frame, bytes, bytes, bytes, max_u64(bytes, DATAGRAM_MIN), 1, 1, size_kind_of(frame, bytes)};
 }
 
-/* A network link drops a whole GSO batch if its datagrams are too long. Probes are therefore sent
- * alone, and so are frames for the router itself. */
+/* Whether the frame may be in a GSO batch with others. A network link drops a whole GSO batch if
+ * its datagrams are too long, so probes are sent alone, and so are frames for the router itself. */
 static bool may_share(const uint8_t* datagram) {
     return datagram[3] == TYPE_MESSAGE && (read16(datagram + 8) & PROBE) == 0;
 }
 
-/* Whether this is a packet of posthaste-link. Those never share a datagram: the link detects a
- * small path MTU when its short packets arrive and its long ones do not. */
+/* Whether the frame carries a packet of the posthaste-link tunnel. Such frames never share a
+ * datagram: the tunnel detects a small path MTU by its short packets arriving while its long ones
+ * do not. */
 static bool is_of_link(const uint8_t* datagram) {
     return (datagram[4] == PROXY || datagram[4] == INFORM) &&
            read16(datagram + 8) == (EXTENDED | WANT_ERROR);

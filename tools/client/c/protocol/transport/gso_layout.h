@@ -19,8 +19,8 @@ struct gso_batch {
     size_t bytes; /* total length of the frames, without padding */
     size_t each;  /* length of the longest datagram; all but the last are padded to it */
     size_t last;
-    /* Length limit of a shared datagram: the longest frame, or DATAGRAM_MIN if that is more.
-     * Sharing thus needs no knowledge of the path MTU. */
+    /* Length limit of a datagram that holds several frames: the batch's longest frame, or
+     * DATAGRAM_MIN if that is more. Combining frames thus needs no knowledge of the path MTU. */
     size_t room;
     unsigned frames, datagrams;
     unsigned size_kinds; /* bitwise OR of size_kind_of() for all frames */
@@ -35,8 +35,9 @@ static inline size_t gso_batch_bytes(const struct gso_batch* gso_batch) {
     return (gso_batch->datagrams - 1) * gso_batch->each + gso_batch->last;
 }
 
-/* Adds the frame that follows the batch in memory, if allowed, and returns where it goes. Without
- * GSO, a batch has only one datagram. */
+/* Adds `frame`, which must directly follow the batch in memory, if the limits allow. Returns
+ * whether the frame joins the last datagram, starts a new one, or was not added. Without `has_gso`,
+ * a batch is limited to one datagram. */
 enum gso_batch_place gso_batch_add(struct gso_batch* gso_batch,
                                    const uint8_t* frame,
                                    size_t bytes,

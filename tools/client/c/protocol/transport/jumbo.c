@@ -1,16 +1,20 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Datagrams above the standard size of sizing.c, for messages that would otherwise be fragmented.
- * One acknowledged probe enables them on a path, and any doubt disables them again. */
+/* Jumbo datagrams, which exceed the standard size that sizing.c finds, for messages that would
+ * otherwise be fragmented. One acknowledged jumbo probe enables them for a destination, and
+ * repeated retransmissions disable them again. */
 #include "protocol/common/common.h"
 #include "protocol/transport/transport.h"
 
 enum {
     /* Fragments to send before a jumbo probe; less traffic would not repay the probe. */
     FRAGMENTS_PER_PROBE = 64,
-    BUFFER_FRAMES_MIN = 64, /* standard frames that the socket buffer must hold */
+    /* Jumbo datagrams are used only if the socket buffer holds at least this many standard
+     * frames. */
+    BUFFER_FRAMES_MIN = 64,
     /* Jumbo datagrams are disabled when a message's first frame is sent this many times. */
     FALLBACK_ATTEMPT = 3,
-    /* Each step quadruples the wait between probes, from 1 s up to 17 minutes. */
+    /* Limit on backoff steps. Each step quadruples the wait between jumbo probes, from 1 s up to 17
+     * minutes. */
     BACKOFF_STEPS = 5,
 };
 
@@ -35,7 +39,8 @@ static unsigned limit_of(const ph_core* core, const struct delivery* delivery) {
 unsigned jumbo_size(const ph_core* core, const struct delivery* delivery) {
     unsigned bytes = delivery->path->jumbo.bytes;
     if (bytes == 0 && delivery->fragments.count > 1) {
-        /* The message was fragmented on its capability's path. */
+        /* Keep the jumbo size with which the message was fragmented while it was still addressed to
+         * its capability (`origin`). */
         bytes = delivery->origin->jumbo.bytes;
     }
     return bytes != 0 ? (unsigned)min_u64(bytes, limit_of(core, delivery)) : 0;
@@ -103,8 +108,9 @@ void jumbo_fall_back(ph_core* core, const struct delivery* delivery) {
     disable(core, delivery->origin);
 }
 
-/* Falls back to the standard size without another jumbo probe. A probe would prove nothing: it may
- * reach a different provider than the message does, and policies do not redirect probes. */
+/* Handles the retransmission of a jumbo frame of `size` bytes. After repeated attempts, falls back
+ * to the standard size without probing first. A probe would prove nothing: it may reach a different
+ * provider than the message does, and router policies do not redirect probes. */
 void jumbo_retransmitted(ph_core* core, struct delivery* delivery, size_t size) {
     unsigned unacked = 0;
     for (unsigned open = delivery->copies.open; open != 0; open &= open - 1) {
@@ -126,8 +132,9 @@ static void cancel_backoff(struct jumbo* jumbo) {
     }
 }
 
-/* If the standard frames had no prompt ACK either, the cause was a stall or an outage rather than
- * the size, so the next jumbo probe needs no backoff. */
+/* The message was resent in standard-size frames after its jumbo frames got no ACK. If the standard
+ * frames had no prompt ACK either, the cause was a stall or an outage rather than the size, so the
+ * next jumbo probe needs no backoff. */
 void jumbo_review_fallback(ph_core* core, struct delivery* delivery) {
     delivery->fragments.disabled_jumbo = false;
     if (core->now > delivery->fragments.fragmented_at + path_timeout(core, delivery->path)) {

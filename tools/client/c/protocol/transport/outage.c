@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Detects that messages to a capability are being lost. A message that a router forwards to a dead
- * provider cannot be retried, but a probe can. So a probe selects the provider during an outage. */
+/* Detects an outage: messages to a capability are being lost, typically because routers still
+ * select a dead provider. A message sent there cannot safely be retried, but a probe can. During an
+ * outage, each message therefore waits until a probe has found a live provider. */
 #include "protocol/transport/transport.h"
 
-/* A message counts as lost after the longer of this time and four RTOs. Ordinary packet loss is
- * repaired sooner. */
+/* An unacknowledged message confirms an outage only once it is older than both this time and four
+ * RTOs. Ordinary packet loss is repaired sooner. */
 static const uint64_t kLost = 100 * MS;
-/* No probes are sent for this long after an ACK from a basic provider, which may ignore them. */
+/* A capability is not probed for this long after an ACK from a basic provider (one without the flag
+ * EXTENDED), since such a provider may ignore probes. */
 static const uint64_t kBasic = 60000 * MS;
 
 static bool is_load_balanced(const struct delivery* delivery) {
@@ -61,9 +63,10 @@ void outage_note_loss(const ph_core* core, struct delivery* delivery) {
     }
 }
 
-/* In a named conversation, a probe would wait for a silent provider, which a PH_IF_SILENT request
- * must not do. A rate-limited agent probes only while a message is overdue: a probe counts towards
- * the limit, but the search for a lost message costs far more. */
+/* Whether a probe may look for a live provider before this message is sent. In an ordered
+ * conversation, the probe would wait for a silent provider, which a PH_IF_SILENT request must not
+ * do. A rate-limited agent probes only while some message's ACK is overdue: a probe counts towards
+ * the limit, but finding out which provider has a lost message costs far more. */
 bool outage_allows_probe(const ph_core* core, const struct delivery* delivery) {
     const struct outage* const outage = &delivery->path->outage;
     const struct sequence* const sequence = delivery->sequence;

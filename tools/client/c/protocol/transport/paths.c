@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The tables of paths and sequences. */
+/* Hash tables of per-destination state (`struct path`) and of per-conversation ordering state
+ * (`struct sequence`). */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"

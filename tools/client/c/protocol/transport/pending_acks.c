@@ -9,7 +9,8 @@
 enum {
     ACK_ROOM = DATAGRAM_SMALL - HEADER - TAG_ROOM,
     ACKS_MAX = ACK_ROOM / ACK_ENTRY_BYTES,
-    /* This many pending ACKs are sent without delay, unless the newest may wait for ACK_LATE. */
+    /* Once this many ACKs are pending for one agent, they are sent without delay. An ACK that is
+     * queued with the long delay ACK_LATE does not trigger this. */
     ACKS_URGENT = 16,
 };
 
@@ -21,7 +22,7 @@ struct pending_acks {
     bool extended, urgent;
     uint8_t priority; /* the highest among the acknowledged messages */
     unsigned count;
-    uint64_t due_at; /* when the ACKs must be sent; NEVER: all may wait for ACK_LATE */
+    uint64_t due_at; /* send deadline; NEVER if every ACK has the long delay ACK_LATE */
     size_t used;
     uint16_t offset[ACKS_MAX + 1]; /* start of each ACK in `bytes`, then the end of the last */
     uint64_t at[ACKS_MAX];         /* when each acknowledged frame arrived */
@@ -99,7 +100,8 @@ static bool is_urgent(const struct path* peer) {
     return peer->pending_acks != NULL && peer->pending_acks->urgent;
 }
 
-/* When the ACKs for the agent must be sent. NEVER: it has none, or all may wait for ACK_LATE. */
+/* Returns when the pending ACKs for `peer` must be sent. NEVER: there are none, or all have the
+ * long delay ACK_LATE, which has its own timer. */
 static uint64_t due_at(const struct path* peer) {
     const struct job* const job = first_unacked(peer);
     return min_u64(job != NULL ? job->came_at + ACK_SOON : NEVER,
@@ -145,8 +147,8 @@ void ack_withdraw(ph_core* core, const struct delivery* reply) {
     }
 }
 
-/* Appends an ACK of `bytes` and writes its ids. Returns the position after them; NULL: no
- * memory. */
+/* Appends an ACK entry of `bytes` bytes for `frame`, and writes its conversation id and message id.
+ * Returns the position after the ids; NULL: no memory. */
 static uint8_t* append(
     ph_core* core, struct path* peer, const struct frame* frame, size_t bytes, uint64_t came_at) {
     if (peer->pending_acks == NULL &&
@@ -210,8 +212,8 @@ static uint8_t* add(
     if (peer == NULL) {
         return NULL;
     }
-    /* A queue on the uplink spreads out a stream's parts, and an ACK frame for each part would keep
-     * the uplink full. */
+    /* Delay the ACK of a reply part while the link to the router is congested. The parts then
+     * arrive spread out, and a separate ACK frame for each would keep that link full. */
     if (wait == 0 && (frame->flags & (PART | FRAGMENT | PROBE)) == PART && uplink_is_queued(core)) {
         wait = ACK_SOON;
     }
@@ -264,7 +266,9 @@ void ack_enqueue(ph_core* core,
     if (before != NULL) {
         if (attempt_of(frame) == 0 && state >= PARTIAL && state <= NOT_SEEN &&
             (before[16] == REFUSED || before[16] == NOT_SEEN)) {
-            return; /* the pending ACK, for the first fragment, says more */
+            /* Keep the pending refusal or NOT_SEEN: it says more than an ACK for this later
+             * fragment. */
+            return;
         }
         remove_at(peer->pending_acks, index);
     }

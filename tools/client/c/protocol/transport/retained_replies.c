@@ -1,18 +1,20 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Replies that are sent once and retained. A caller retransmits an unacknowledged request, so a
- * reply that replaces the ACK needs no RTO of its own. The reply's ACK can then wait for many
- * others. After a loss, replies use the window and its timers again for a while. */
+/* Retained replies: a reply is sent once, outside the congestion window, and kept in case the
+ * caller asks again. The reply also serves as the request's ACK, so if it is lost, the caller
+ * retransmits the request. The reply thus needs no RTO of its own, and the caller can delay its ACK
+ * and combine it with many others. After a loss, replies use the window and RTO for a while. */
 #include "protocol/common/common.h"
 #include "protocol/transport/transport.h"
 
-/* Long replies that may be retained between two ACK frames from their caller. This is more than one
- * such frame can acknowledge. */
+/* Limit on replies longer than DATAGRAM_MIN that bypass the congestion window between two ACK
+ * frames from their caller. This is more than one ACK frame can acknowledge. */
 enum { LONG_RETAINED_MAX = 64 };
 
-/* After this time without an ACK, a retained reply is retransmitted even if its caller has not
- * asked for it. */
+/* A retained reply (one that was sent once, without an RTO) is retransmitted after this time
+ * without an ACK, even if its caller has not asked again. */
 static const uint64_t kKeep = ACK_LATE + 500 * MS;
-/* For this long after a sign of loss, a re-registration or a flush, no reply is retained. */
+/* For this long after a sign of loss, a re-registration or a flush, replies are not retained but
+ * sent normally, with the congestion window and an RTO. */
 static const uint64_t kAfterLoss = 1000 * MS;
 
 /* Whether a reply may bypass the window. Short replies need no limit here: they are about as long
@@ -55,7 +57,8 @@ void reply_asked_again(ph_core* core, const struct frame* request) {
     if (job == NULL) {
         return;
     }
-    job->asks_again = false; /* the request is about to be acknowledged */
+    /* The request now gets its own ACK, so the caller will stop retransmitting it. */
+    job->asks_again = false;
     struct delivery* at = NULL;
     while ((at = delivery_find(core, request->conversation, request->number, at)) != NULL) {
         if (at->job == job && at->state == RETAINED) {

@@ -1,17 +1,21 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Finds the datagram size for each destination: path MTU discovery as in RFC 8899.
  *
- * Probes are sent in rounds, longest first, and a round ends with an empty probe. The others count
- * as lost only when that one is acknowledged, so a dead path does not change the size. A probe's
- * message id holds the path's secret, the round number and the probe's size. */
+ * Probes are sent in rounds, longest first, and each round ends with an empty probe. The padded
+ * probes count as lost only when the empty one is acknowledged, so an outage does not change the
+ * size. A probe's message id holds a random per-destination value, the round number and the
+ * size. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
 #include "protocol/transport/transport.h"
 
 enum {
-    RETRANSMITS_BEFORE_PROBE = 2, /* retransmitted long frames that start a round */
-    ROUNDS_LOST = 4,              /* consecutive failed rounds that lower the size */
+    /* Retransmissions of frames longer than DATAGRAM_MIN that start a round of path MTU probes. */
+    RETRANSMITS_BEFORE_PROBE = 2,
+    /* Consecutive rounds that must lose their full-size probe before the datagram size is
+     * lowered. */
+    ROUNDS_LOST = 4,
 };
 
 /* Up to this many outstanding bytes are cheap to resend if the datagram size is lowered by
@@ -21,7 +25,8 @@ enum { REFRAGMENT_BYTES = 256 * 1024 };
 /* The datagram sizes to probe, in bytes. */
 static const unsigned kSteps[] = {
     4000, 1472, 1420, 1352, DATAGRAM_SMALL, 1152, 1024, 768, DATAGRAM_MIN};
-static const uint64_t kCheck = 1000 * MS;  /* how long a confirmed size needs no new round */
+/* How long a confirmed datagram size is trusted before path MTU probes may test it again. */
+static const uint64_t kCheck = 1000 * MS;
 static const uint64_t kRaise = 10000 * MS; /* interval between attempts at larger sizes */
 
 /* On a path with at least this RTO, path MTU discovery sends more probes to save round trips. */
@@ -102,8 +107,10 @@ static void send_steps(ph_core* core, const struct path* path, unsigned below, u
     }
 }
 
-/* Whether the second round of probes is the last, to save time on a slow path. A full queue may
- * drop all long probes of a round together, so a large transfer still uses all rounds. */
+/* Whether the remaining rounds of path MTU probes are merged into the second round, to save time on
+ * a path with a long RTO. A full queue may drop all long probes of one round together and so lower
+ * the size by mistake. A large transfer, which is costly to resend, therefore keeps separate
+ * rounds. */
 static bool merges_rounds(const ph_core* core, const struct path* path) {
     if (path->sizing.rounds_lost == 0 || path_timeout(core, path) < kDistantRto) {
         return false;
@@ -117,12 +124,13 @@ static bool merges_rounds(const ph_core* core, const struct path* path) {
     return bytes <= REFRAGMENT_BYTES;
 }
 
-/* `about`: a message whose conversation id the probes use, so that they reach the same provider; or
- * NULL. False: the path cannot be probed. */
+/* Sets the address and ids for the path's MTU probes. `about` is NULL, or a message whose
+ * conversation id the probes use so that they reach the same provider. False: the path cannot be
+ * probed. */
 static bool prepare_probes(ph_core* core, struct path* path, const struct delivery* about) {
     struct sizing* const sizing = &path->sizing;
     if (path->basic && !path->reads_batches) {
-        return false; /* the peer's application would receive the probes */
+        return false; /* this basic client would pass the probes to its application */
     }
     if (about != NULL && !is_direct(about)) {
         if (sizing->to == NULL && (sizing->to = malloc(sizeof *sizing->to)) == NULL) {
@@ -158,7 +166,8 @@ static void probe(ph_core* core, struct path* path, const struct delivery* about
     if (!prepare_probes(core, path, about)) {
         return;
     }
-    if (sizing->round == 0) { /* an open round keeps its number, so that a late ACK still counts */
+    /* An unfinished round of probes keeps its number, so that a late ACK for it still counts. */
+    if (sizing->round == 0) {
         sizing->round = all->round = all->round % 0xffff + 1;
     }
     if (sizing->to != NULL) {
@@ -186,8 +195,8 @@ static void probe(ph_core* core, struct path* path, const struct delivery* about
 
 /* A receiver that has sent an ACK within this time is slow, not unreachable. */
 static const uint64_t kHeard = 1000 * MS;
-/* For this long after a router's error, a retransmission is no sign of a size problem. The time is
- * a little above the longest backoff after such an error. */
+/* For this long after a router's error, retransmissions are not taken as a sign of a path MTU
+ * problem. The time is a little above the longest retry backoff after such an error. */
 static const uint64_t kRefused = 600 * MS;
 
 void size_retransmitted(ph_core* core, const struct delivery* delivery, size_t size) {
@@ -198,11 +207,12 @@ void size_retransmitted(ph_core* core, const struct delivery* delivery, size_t s
     if (size > max_u64(size_of(core, delivery->path), jumbo_size(core, delivery))) {
         path_refit(core, delivery->path);
     }
-    /* `heard_at` counts only for a bound message: on a capability's path, the ACKs are those of
-     * other messages. */
+    /* Check whether the receiver is alive and merely slow. `heard_at` shows that only if the
+     * message is bound to one receiver: on a capability's path, it reflects the ACKs of other
+     * messages. */
     if (delivery->state == RETRANSMITTING && delivery->fragments.count > 1 && is_bound(delivery) &&
         delivery->path->heard_at != 0 && core->now < delivery->path->heard_at + kHeard) {
-        return; /* the message only waits for a slow receiver's grant */
+        return; /* not a loss: the sender awaits the receiver's permission for more fragments */
     }
     const unsigned retransmits =
         path_timeout(core, delivery->path) < kDistantRto ? RETRANSMITS_BEFORE_PROBE : 1;
@@ -237,7 +247,9 @@ uint16_t size_sent_once(ph_core* core, struct path* path, uint64_t conversation,
 
 /* --- ACKs and errors for probes --- */
 
-/* The probes to a capability have also tested the path to the `peer` that acknowledges them. */
+/* Evaluates a finished round of path MTU probes: confirms the datagram size, probes again, or
+ * lowers the size. If `path` is a capability's, a lower size also applies to `peer`, the provider
+ * that has acknowledged the probes. */
 static void end_round(ph_core* core, struct path* path, struct path* peer) {
     struct sizing* const sizing = &path->sizing;
     sizing->round = sizing->rounds_silent = 0;

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Pauses sending after a router has refused a message as rate-limited. The limit applies to the
- * whole agent, so all its windows and feeds pause. */
+ * whole agent, so sending pauses for all destinations, including pub/sub. */
 #include "protocol/transport/transport.h"
 
-static const uint64_t kThrottlePause = 50 * MS; /* if the error names no time */
+/* Length of the pause if the router's rate-limit error states no retry delay. */
+static const uint64_t kThrottlePause = 50 * MS;
 /* Caps the retry delay that the router's error states, since a configuration reload may lift the
  * rate limit. */
 static const uint64_t kThrottlePauseMax = 1000 * MS;
-/* A path whose frame was refused resumes this much later than paths that have only waited. */
+/* After a rate-limit pause, a destination whose frame was refused resumes this much later than the
+ * others, so that they go first. */
 static const uint64_t kThrottleYield = 1 * MS;
 
 void throttle_pause(ph_core* core, const struct frame* error) {

@@ -5,34 +5,40 @@
 
 enum {
     ROUND_FRAMES = 8, /* consecutive frames of one message, before the next message is served */
-    BURST_FRAMES = 4, /* frames that pacing lets out at once, if kBurst allows fewer */
-    PERSISTENT = 3,   /* consecutive RTOs that restart the window (RFC 9002, 7.6) */
-    RETRANSMITS_PER_SECOND =
-        1000, /* per capability; waits grow beyond kTimeoutMax to stay below this rate */
+    /* Minimum burst that pacing allows, in frames, even if kBurst covers fewer. */
+    BURST_FRAMES = 4,
+    PERSISTENT = 3, /* consecutive RTOs that restart the window (RFC 9002, 7.6) */
+    /* Limit on timer-driven retransmissions to one destination. With many messages outstanding, the
+     * interval of each grows beyond kTimeoutMax to stay below this rate. */
+    RETRANSMITS_PER_SECOND = 1000,
     REORDERING_MAX = 1024,
     FEW_FRAMES = 4,
     /* Limit on requests in flight on a path with an RTT below kNear. More would only wait in socket
      * buffers and enlarge the lookup tables. */
     NEAR_REQUESTS = 1024,
-    /* The lowest burst limit after an overflow, in frames: two GSO batches, which any socket
-     * holds. */
+    /* Lower bound when a loss halves the limit on long frames in flight (see burst_of()). It is two
+     * GSO batches, which any socket buffer holds. */
     BURST_MIN = 96,
 };
 
-/* Pacing allows bursts worth this much time, so paths with a shorter RTT are not paced. */
+/* Pacing lets this much time's worth of frames leave in one burst. Paths with a shorter RTT are
+ * therefore not paced. */
 static const double kBurst = 4 * MS;
 /* Below this RTT, nearly all frames in flight sit in socket buffers. */
 static const double kNear = 1 * MS;
-static const uint64_t kOverflow = 1000 * MS; /* how long a loss keeps bursts short */
-static const uint64_t kPace = 1 * MS;        /* the shortest pacing pause */
-static const uint64_t kIdle = 10000 * MS;    /* idle time that resets the window (RFC 7661) */
+/* How long a loss keeps the limit on long frames in flight reduced; see note_overflow(). */
+static const uint64_t kOverflow = 1000 * MS;
+static const uint64_t kPace = 1 * MS;     /* the shortest pacing pause */
+static const uint64_t kIdle = 10000 * MS; /* idle time that resets the window (RFC 7661) */
 /* Limit of the RTO backoff, unless two RTOs are longer. */
 static const uint64_t kTimeoutMax = 1000 * MS;
-/* An RTT sample this far above the RTO is suspect: a router may have held the frame. */
+/* An RTT sample that exceeds the RTO by more than this is treated as a possible outlier: a router
+ * may have held the frame back. */
 static const uint64_t kHeld = 200 * MS;
-/* How long after a suspected outage holds_window() may apply. */
+/* For this long after a suspected outage ends, a congested link to the router keeps the congestion
+ * window from growing; see holds_window(). */
 static const uint64_t kWindowHold = 25000 * MS;
-/* The first and the longest wait after a refusal. */
+/* First and longest backoff before a refused message is retransmitted. */
 static const uint64_t kBackOffFirst = 10 * MS, kBackOffMax = 500 * MS;
 
 static void flight_remove(struct fragment* fragment) {
@@ -50,7 +56,8 @@ static size_t payload_of(const struct fragments* fragments, unsigned index) {
                : fragments->payload_bytes - (size_t)index * fragments->bytes;
 }
 
-/* Short messages neither wait for the pacer nor influence it. */
+/* Whether the message is long enough to be subject to the pacer, the rate control that all
+ * destinations share. Shorter messages neither wait for the pacer nor influence it. */
 static bool is_bulk(const struct delivery* delivery) {
     return delivery->fragments.payload_bytes > DATAGRAM_MIN;
 }
@@ -59,9 +66,9 @@ static bool waits_for_pacer(ph_core* core, const struct delivery* delivery, stru
     return is_bulk(delivery) && !pacer_allows(core, &path->paced);
 }
 
-/* Whether a lost fragment has waited so long for the pacer that its earlier copy cannot still be in
- * flight. Its ACK can then only be for the retransmission, and gives an RTT sample, which a path
- * that sends only retransmissions would otherwise lack. */
+/* Whether a lost fragment has waited so long for the pacer that its earlier transmission cannot
+ * still be in flight. An ACK can then only be for the retransmission, so it gives a valid RTT
+ * sample. A path that sends only retransmissions would otherwise get no samples. */
 static bool is_earlier_copy_gone(const ph_core* core,
                                  const struct delivery* delivery,
                                  unsigned index) {
@@ -96,8 +103,9 @@ static void flight_send(ph_core* core, struct delivery* delivery, unsigned index
     ++delivery->fragments.in_flight;
 }
 
-/* A PH_NEVER message may be retransmitted only if it cannot run twice. Basic clients ignore the
- * flag REPEATED, and a redirect may reach any provider. */
+/* A PH_NEVER message may be retransmitted only if it cannot run twice: either no copy can have
+ * arrived, or the receiver is known and detects duplicates. Basic clients (those without EXTENDED)
+ * ignore the flag REPEATED that marks a retransmission, and a redirect may reach any provider. */
 static bool may_retransmit(const struct delivery* delivery) {
     return delivery->retry_policy != PH_NEVER || !may_have_arrived(delivery) ||
            (is_direct(delivery) && delivery->path->incarnation != 0 && !is_redirected(delivery));
@@ -105,23 +113,25 @@ static bool may_retransmit(const struct delivery* delivery) {
 
 /* --- the window --- */
 
-/* Whether overdue messages still count against the congestion window. Each lost message to a
- * capability costs a search, which may probe every provider. On a saturated uplink, those probes
- * cause further losses unless fewer new messages are sent. */
+/* Whether messages whose ACK is overdue still count against the congestion window. Each lost
+ * message to a capability may require a probe to every provider, to find out whether one has it. On
+ * a saturated link to the router, those probes cause further losses unless fewer new messages are
+ * sent. */
 static bool is_recovering(const ph_core* core, const struct path* path) {
     return core->now < path->outage.suspected_until && uplink_is_saturated(core);
 }
 
-/* Whether the window must not grow, after an outage on a saturated uplink. Growing until the next
- * loss would spend the spare capacity on searches and probes. */
+/* Whether the congestion window must not grow, because the link to the router is saturated and
+ * messages were recently lost. Growing until the next loss would waste the spare capacity on the
+ * probes that each lost message causes. */
 static bool holds_window(const ph_core* core, const struct path* path) {
     const uint64_t until = path->outage.suspected_until;
     return until != 0 && core->now < until + kWindowHold && uplink_is_saturated(core) &&
            path->rtt.latest > path->rtt.least + QUEUE_DELAY_MS * MS;
 }
 
-/* With nothing in flight, one frame may always be sent, so that overdue messages at a dead provider
- * do not block messages to other providers. */
+/* Messages whose ACK is overdue count against the window only while some frame is in flight. One
+ * frame can thus always be sent, and a dead provider cannot block messages to other providers. */
 static bool is_window_full(const ph_core* core, const struct path* path) {
     const bool counts_lost = path->in_flight != 0 && is_recovering(core, path);
     return path->in_flight + (counts_lost ? path->outage.overdue : 0) >= path->window.size;
@@ -129,8 +139,8 @@ static bool is_window_full(const ph_core* core, const struct path* path) {
 
 static uint64_t backed_off(const ph_core* core, const struct path* path) {
     const uint64_t first = path_timeout(core, path);
-    /* The longer RTO for a busy host applies only while few frames are in flight. Many frames may
-     * really have overflowed a buffer. */
+    /* While this host is short of CPU time, `busy_timeout` lengthens the first RTO. That applies
+     * only if few frames are in flight, since many frames may really have overflowed a buffer. */
     if (path->timeouts == 0 && path->in_flight <= FEW_FRAMES) {
         return max_u64(first, core->deliveries.busy_timeout);
     }
@@ -155,8 +165,9 @@ static bool fills_buffers(const ph_core* core, const struct delivery* delivery) 
     return most != 0 && path->in_flight >= most && path->rtt.least < kNear;
 }
 
-/* Halves the burst limit after a loss: the remote socket buffer may be smaller than this host's, or
- * shared with other senders. The window alone would overflow it again within a few short RTTs. */
+/* Halves the limit on long frames in flight after the loss of frame `number`: the remote socket
+ * buffer may be smaller than this host's, or shared with other senders. With only the congestion
+ * window as a limit, that buffer would overflow again within a few short RTTs. */
 static void note_overflow(const ph_core* core, struct path* path, uint64_t number) {
     if (number >= path->overflow.from) {
         const uint64_t frames = min_u64(burst_of(core, path), (uint64_t)path->window.size);
@@ -180,15 +191,17 @@ void delivery_enqueue(ph_core* core, struct delivery* delivery, bool first) {
 void transmit_first(ph_core* core, struct delivery* delivery) {
     const uint64_t now = core->now;
     struct path* const path = delivery->path;
-    /* Routers may keep selecting a provider that refuses the message. */
+    /* The message has come back undelivered more than once. Back off, since routers may keep
+     * selecting the provider that refuses it. */
     if (delivery->retry.bounces > 1 && !is_direct(delivery)) {
         delivery_set_state(delivery, SENDING);
         delivery->retry.wait = (kBackOffFirst / 2) << min_u64(delivery->retry.bounces - 2, 8);
         delivery_back_off(core, delivery, BACKING_OFF);
         return;
     }
-    /* `path->retried` tests whether a missing destination is back. A WAIT_IF_ABSENT message does
-     * that too seldom for a message that must fail fast, so the new message takes over. */
+    /* While routers report the destination as missing, only one message, `path->retried`, is
+     * retransmitted to test whether it is back. A WAIT_IF_ABSENT message retries too seldom for a
+     * new message that must fail fast, so the new message takes over. */
     if (path->retried != NULL && path->retried->route.absence == WAIT_IF_ABSENT &&
         delivery->route.absence == FAIL_IF_ABSENT) {
         delivery_resend(core, path->retried, true);
@@ -215,7 +228,8 @@ void transmit_first(ph_core* core, struct delivery* delivery) {
     }
 }
 
-/* Takes the index of the next fragment to send. -1: there is none now. */
+/* Returns the index of the next fragment to send, and removes it from those due for retransmission.
+ * -1: no fragment may be sent now. */
 static int next_index(struct delivery* delivery) {
     if (delivery->fragments.first == FIRST_DUE || delivery->fragments.sent == 0) {
         delivery->fragments.first = FIRST_NOT_DUE;
@@ -300,7 +314,7 @@ struct delivery* path_send_ready(ph_core* core, struct path* path) {
 struct news {
     unsigned attempt;
     uint64_t delay, now;
-    struct path* path; /* path of the newest frame that yields a sample; NULL: none */
+    struct path* path; /* path of the newest ACKed frame usable as an RTT sample, or NULL */
     uint64_t at;
     bool ambiguous;
 };
@@ -318,13 +332,16 @@ static void take_arrived(ph_core* core, struct fragment* fragment, struct news* 
     const bool is_of_earlier_copy =
         fragment->retransmitted && (first ? news->attempt != delivery->copies.attempt
                                           : (double)(news->now - fragment->at) < path->rtt.least);
-    /* Only the ACK of the latest copy shows that other fragments are lost, so the RTO must stay
-     * backed off until then (Karn's algorithm; RFC 6298, 5). */
+    /* Reset the RTO backoff, unless the ACK is for an earlier copy of the first frame and other
+     * fragments are still in flight. Only the ACK of the latest copy can show that those fragments
+     * are lost (Karn's algorithm; RFC 6298, 5). */
     if (!is_of_earlier_copy || !first || delivery->fragments.in_flight == 0) {
         path->timeouts = 0;
     }
     if (is_of_earlier_copy) {
-        if (!first && path->reordering < REORDERING_MAX) { /* the first copy was only late */
+        if (!first && path->reordering < REORDERING_MAX) {
+            /* The original was only delayed, so tolerate more reordering before declaring a
+             * loss. */
             ++path->reordering;
         }
         if (first && news->attempt == 1 && !path->basic && !path->rtt.basic) {
@@ -337,8 +354,8 @@ static void take_arrived(ph_core* core, struct fragment* fragment, struct news* 
     }
     if (pacer_covers(core, &path->paced) &&
         fragment + 1 < delivery->fragments.each + delivery->fragments.count) {
-        path->sizing.long_retransmits =
-            0; /* a full fragment has arrived, so the MTU needs no probe */
+        /* A full-size fragment has arrived, so the path MTU needs no probe. */
+        path->sizing.long_retransmits = 0;
     }
     if (holds_window(core, path)) {
         path->window.limited = path->window.was_limited = false;
@@ -376,8 +393,9 @@ static bool take_received(ph_core* core,
                           struct delivery* delivery,
                           const struct received* has,
                           struct news* news) {
-    /* The receiver may have fragments from before the sender started over. They count only once
-     * they were sent again, or they would stay in flight forever. */
+    /* The receiver may report fragments from before the sender restarted the message. Ignore those
+     * that have not been sent again yet: if marked as arrived now, they would stay in flight
+     * forever once sent. */
     const size_t end =
         min_u64((delivery->fragments.sent + 7) / 8, has->received / 8 + max_u64(has->bytes, 1));
     bool any = false;
@@ -401,8 +419,8 @@ static void take_sample(ph_core* core, const struct news* news, bool is_reply) {
     const uint64_t time = news->now - news->at, timeout = path_timeout(core, news->path);
     const uint64_t delay = news->delay != NEVER ? news->delay : 0;
     if (is_reply && time > max_u64(rtt->smoothed > 0 ? 0 : kTimeoutMax, timeout)) {
-        /* If the request's ACK was lost, `time` includes the handler's run time or
-         * retransmissions. */
+        /* Skip this RTT sample, which comes from a late reply. If the request's own ACK was lost,
+         * `time` includes the handler's run time or retransmissions. */
         return;
     }
     if (rtt->smoothed > 0 && time > delay + timeout + kHeld) {
@@ -455,8 +473,9 @@ void fragment_lost(ph_core* core, struct fragment* fragment) {
     struct delivery* const delivery = fragment->delivery;
     struct path* const path = fragment->path;
     if (!is_bound(delivery)) {
-        /* One provider may be slow while the others are fine. This counts as a loss only if a
-         * provider says that it has not seen the message, or if the uplink is congested. */
+        /* The receiver is not known yet, and one provider may be slow while the others are fine.
+         * The congestion window therefore shrinks only if the link to the router is congested, or
+         * later if a provider says that it has not seen the message. */
         if (uplink_is_queued(core)) {
             window_lost(&path->window, fragment->number, path->next_number, &path->rtt);
             outage_check(core, delivery);
@@ -551,8 +570,8 @@ bool path_prepare(ph_core* core, struct path* path) {
         return false;
     }
     if (path->retried != NULL && path->retried->state == SENDING) {
-        /* While a delivery is `path->retried`, the path's queue waits, so retransmit on a timer
-         * instead. */
+        /* `path->retried` is the one message that tests whether a refused destination is back. The
+         * path's send queue is stopped meanwhile, so retransmit this message on a timer instead. */
         delivery_back_off(core, path->retried, RETRANSMITTING);
     }
     if (path->sizing.has_oversized) {
@@ -565,8 +584,8 @@ bool path_prepare(ph_core* core, struct path* path) {
 void path_check_timeout(ph_core* core, struct path* path) {
     if (path->in_flight != 0) {
         const uint64_t at = path->sent_at + backed_off(core, path);
-        /* Check for an outage separately, since new messages postpone the RTO even if none is
-         * acknowledged. */
+        /* Check separately whether the oldest message's ACK is overdue: each new message postpones
+         * the RTO, even if none is acknowledged. */
         const uint64_t check_at = outage_check(core, oldest(path)->delivery);
         if (at <= core->now) {
             if (is_bulk(oldest(path)->delivery)) {
@@ -618,7 +637,8 @@ static uint64_t least_retransmit_wait(const struct path* path) {
     return path->delivery_count * 1000 * MS / RETRANSMITS_PER_SECOND;
 }
 
-/* Routers select by conversation id, so a new one lets a probe bypass a silent provider. */
+/* Gives the probe a new conversation id. Routers select the provider by that id, so the
+ * retransmitted probe may avoid a provider that does not respond. */
 static void reselect(ph_core* core, struct delivery* probe) {
     if (probe->route.probe->sequence == NULL && probe->path->retried != probe) {
         delivery_unindex(core, probe);

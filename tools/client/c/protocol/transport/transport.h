@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Frames on a path: their sizes, windows, losses and retransmissions. Times are in microseconds
- * unless their names say otherwise. */
+/* Sending frames to a destination (a `struct path`): datagram sizes, congestion windows, loss
+ * detection and retransmission. Times are in microseconds unless their names say otherwise. */
 #pragma once
 
 #include "protocol/state/core.h"
@@ -10,15 +10,15 @@ void paths_open(struct deliveries* all);
 struct path* path_find(ph_core* core, const ph_id* id);
 /* Finds the path, or adds it. NULL: no memory. */
 struct path* path_get(ph_core* core, const ph_id* id);
-/* Makes the next deliveries_due() serve the path. */
+/* Makes the next deliveries_due() check the path for losses and send its queued frames. */
 void path_schedule(ph_core* core, struct path* path);
 /* Schedules the refragmentation of messages whose frames are too long for the path. */
 void path_refit(ph_core* core, struct path* path);
 /* The path's RTO, without backoff. */
 uint64_t path_timeout(const ph_core* core, const struct path* path);
 
-/* The time at which a provider stops counting as responsive. A provider that holds requests is
- * pinged twice within 1100 ms of its last ACK. */
+/* Returns the time at which a provider stops counting as responsive unless it sends another ACK.
+ * The 1100 ms cover two of the pings that a provider gets while it holds requests. */
 static inline uint64_t responsive_until(const ph_core* core, const struct path* peer) {
     return peer->heard_at + 1100 * MS + path_timeout(core, peer);
 }
@@ -37,11 +37,12 @@ void path_release(ph_core* core, const ph_id* publisher);
 void paths_close(ph_core* core);
 
 /* --- pending_acks.c --- */
-/* How long an ACK may be delayed, in microseconds. ACK_LATE is only for ACKs of retained
- * replies. */
+/* How long an ACK may be delayed, in microseconds. ACK_LATE is only for the ACK of a reply that its
+ * sender does not retransmit on an RTO; see retained_replies.c. */
 enum { ACK_SOON = 5000, ACK_LATE = 1000000 };
 
-/* Queues an ACK with `state` for the frame's message. The ACK may `wait` that long for others. */
+/* Queues an ACK with `state` for the frame's message. The ACK may be delayed by up to `wait`
+ * microseconds, to share a frame with other ACKs. */
 void ack_enqueue(ph_core* core,
                  const struct frame* frame,
                  unsigned state,
@@ -65,8 +66,9 @@ void ack_enqueue_basic(ph_core* core,
 void ack_defer(ph_core* core, struct job* job);
 /* Drops the pending ACK of a request, because its reply has been sent. */
 void ack_withdraw(ph_core* core, const struct delivery* reply);
-/* Returns an extended ACK frame without entries. The caller must send the frame, because the queue
- * status in it is recorded as sent to `peer`. */
+/* Returns an ACK frame in the EXTENDED format, with no entries yet. The frame must be sent: its
+ * header reports the state of this agent's request queue, which is now recorded as told to
+ * `peer`. */
 struct frame ack_frame_for(ph_core* core, struct path* peer, uint8_t priority);
 void acks_send_to(ph_core* core, struct path* peer);
 /* Sends the ACKs that are due, and returns when to call it next. Call it after reading all pending
@@ -78,11 +80,13 @@ void acks_hurry(ph_core* core, uint64_t now);
 void acks_flush(ph_core* core, uint64_t now);
 
 /* --- delivery.c --- */
-/* NULL: no memory. The headers must be valid. */
+/* Allocates a delivery with a copy of `data` and `headers`. `headers` is NULL or already validated.
+ * Returns NULL if out of memory. */
 struct delivery* delivery_new(
     enum role role, const ph_address* to, const void* data, size_t bytes, const ph_header* headers);
 /* Creates a probe to `agent`, or if that is NULL, to the destination and conversation of `about`.
- * `wanted`: ASK, CANCEL, or 0 for an empty probe. Start it with probe_start(). NULL: no memory. */
+ * `wanted` is ASK to ask whether the receiver has the message `about`, CANCEL to cancel that
+ * message, or 0 for an empty probe. Start the probe with probe_start(). NULL: no memory. */
 struct delivery* probe_new(ph_core* core,
                            enum role role,
                            const struct delivery* about,
@@ -107,43 +111,49 @@ struct delivery* accepted_request(const ph_core* core, uint64_t ticket, const st
 /* How far the request has come: STILL_QUEUED, STILL_RUNNING, PROVIDER_HAS_IT or NOT_ACKED. */
 enum timeout_cause request_progress(const ph_core* core, const struct delivery* request);
 void delivery_forget_recall(struct delivery* delivery);
-/* Takes ownership of the delivery, but neither sends it nor queues it in its sequence. False: no
- * memory, and the delivery is freed. */
+/* Takes ownership of the delivery and starts its timer, but neither sends it nor queues it in its
+ * conversation. False: no memory, and the delivery is freed. */
 bool delivery_enter(ph_core* core, struct delivery* delivery);
 void delivery_set_timer(ph_core* core, struct delivery* delivery);
-/* Gives a batch whose records have changed its new size, and a new message id that no late error
- * matches. */
+/* Call it after changing the messages in a batch. Sets the batch's new size and message count, and
+ * gives it a new message id, so that late errors for the old contents are ignored. */
 void delivery_rewrite(ph_core* core, struct delivery* batch, size_t bytes, unsigned records);
 /* Resets the delivery to a single frame that was never sent. */
 void delivery_undivide(struct delivery* delivery);
-/* Adds the delivery's bytes to the unacknowledged totals, or subtracts them. */
+/* Adds the delivery's bytes to the totals of unacknowledged bytes if `unacked` is set, or else
+ * subtracts them. */
 void count_unacked(ph_core* core, const struct delivery* delivery, bool unacked);
 /* Counts messages that the library took from the application and could not deliver. */
 void deliveries_lost(ph_core* core, size_t messages, ph_error error);
-/* Counts acknowledged messages as lost for lack of memory, and fails their receipts. */
+/* Counts `records`, messages that were sent with acknowledgement requested, as lost for lack of
+ * memory, and reports PH_NO_MEMORY to their delivery receipts. */
 void records_lost(ph_core* core, struct records records);
-/* Marks copy number `attempt` of the first frame as refused; 0: the oldest copy that is not yet
- * refused. False: there is no such copy, or it was already marked. */
+/* Marks transmission number `attempt` of the message's first frame as refused. 0 selects the oldest
+ * transmission that is not yet refused. False: there is no such transmission, or it was already
+ * marked. */
 bool close_attempt(struct delivery* delivery, unsigned attempt);
 /* Tells the path's congestion window that the delivery's first copy was lost. */
 void count_loss(const struct delivery* delivery);
 bool has_acked_fragments(const struct delivery* delivery);
 
 /* --- outage.c --- */
-/* How long an outage is assumed to last. Routers stop selecting a silent provider sooner. */
+/* How long an outage (lost messages to a capability) is assumed to last. Routers stop selecting a
+ * dead provider sooner, within 3.5 s. */
 enum { OUTAGE_MS = 5000 };
 
 /* Suspects an outage if the ACK of a message to a capability is overdue. Returns when to check
  * again, or NEVER. */
 uint64_t outage_check(const ph_core* core, struct delivery* delivery);
-/* Notes that a provider has received the message. If the message was overdue, the provider was
- * merely slow. */
+/* Notes that the provider `peer` has received the message. If the message's ACK was overdue, it no
+ * longer counts as a sign of an outage: the provider was merely slow. */
 void outage_note_ack(const ph_core* core, struct delivery* delivery, const struct path* peer);
-/* Call it when an overdue message leaves its path without an ACK. */
+/* Call it when a message whose ACK is overdue is detached from its path, still unacknowledged. This
+ * may confirm a suspected outage. */
 void outage_note_loss(const ph_core* core, struct delivery* delivery);
 bool outage_allows_probe(const ph_core* core, const struct delivery* delivery);
 
-/* Whether a probe should select the provider before the message is sent. */
+/* Whether a probe must find a live provider before the message is sent, because messages to its
+ * capability are being lost. */
 static inline bool needs_probe(const ph_core* core, const struct delivery* delivery) {
     const struct outage* const outage = &delivery->path->outage;
     return (core->now < outage->confirmed_until ||
@@ -152,42 +162,48 @@ static inline bool needs_probe(const ph_core* core, const struct delivery* deliv
 }
 
 /* --- sizing.c --- */
-/* Whether this is a jumbo probe that the agent must leave unacknowledged. */
+/* Whether `probe` tests a jumbo datagram size that this agent does not want to receive. The probe
+ * must then be left unacknowledged. */
 bool size_declines(const ph_core* core, const struct frame* probe);
 /* The path's standard datagram size, in bytes. */
 unsigned size_of(const ph_core* core, const struct path* path);
-/* The datagram size for frames that are never retransmitted. To an extended agent, it is at most
- * DATAGRAM_SMALL until probes have confirmed more. */
+/* The datagram size in bytes for frames that are never retransmitted. If the peer answers path MTU
+ * probes, the size is at most DATAGRAM_SMALL until probes have confirmed more. */
 unsigned size_safe(const ph_core* core, const struct path* path);
 void size_lower(ph_core* core, struct path* path, unsigned size);
-/* Counts a retransmitted long frame of `size` bytes, which may start a round of probes. */
+/* Counts the retransmission of a frame of `size` bytes, more than DATAGRAM_MIN. Repeated
+ * retransmissions start path MTU probes. */
 void size_retransmitted(ph_core* core, const struct delivery* delivery, size_t size);
 void size_fragmented(ph_core* core, const struct delivery* delivery);
 /* Call it before sending a long frame without acknowledgement, whose loss would go unnoticed.
  * Returns extra flags for the frame: WANT_ERROR if only a router's error can reveal the path
  * MTU. */
 uint16_t size_sent_once(ph_core* core, struct path* path, uint64_t conversation, uint64_t number);
-/* Handles an ACK that matches no open delivery, and so may be for a size probe. */
-/* Returns the path whose round of probes the ACK ends, or NULL. */
+/* Handles an ACK that matches no open delivery, and so may be for a path MTU probe. Returns the
+ * path whose round of probes the ACK ends, or NULL. */
 struct path* size_acked(ph_core* core, const uint8_t* ack, struct path* peer);
-/* Handles a too-large error that matches no open delivery. `limit` is in bytes. */
+/* Handles a router's too-large error that matches no open delivery: lowers the datagram size of the
+ * refused frame's destination to `limit` bytes. */
 void size_refused(ph_core* core, const struct frame* error, unsigned limit);
 
 /* --- jumbo.c --- */
 /* The jumbo datagram size for this message, in bytes; 0: use the standard size. */
 unsigned jumbo_size(const ph_core* core, const struct delivery* delivery);
-/* Counts the message's fragments. Returns the size of a jumbo probe to send now, or 0. */
+/* Adds the message's fragments to the traffic that justifies a jumbo probe. Returns the size in
+ * bytes of a jumbo probe to send now, or 0 if none is due. */
 unsigned jumbo_next_probe(ph_core* core, const struct delivery* delivery);
 /* Enables jumbo datagrams on the path if `peer` has acknowledged its outstanding probe. */
 void jumbo_acknowledged(struct path* path, const struct path* peer, unsigned size);
 void jumbo_retransmitted(ph_core* core, struct delivery* delivery, size_t size);
-/* Call it on the first ACK of a message with `fragments.disabled_jumbo`. */
+/* Call it on the first ACK of a message whose retransmissions have disabled jumbo datagrams
+ * (`fragments.disabled_jumbo`). Cancels the probe backoff if the size was not to blame. */
 void jumbo_review_fallback(ph_core* core, struct delivery* delivery);
 void jumbo_fall_back(ph_core* core, const struct delivery* delivery);
 /* Whether this agent wants to receive jumbo datagrams of this size. */
 bool jumbo_accepts(const ph_core* core, unsigned size);
 
-/* Windows, bursts and ACKs count a jumbo frame as the standard frames that it replaces. */
+/* Returns how many standard frames a frame with this payload counts as. Congestion windows, burst
+ * limits and ACK thresholds count a jumbo frame as the standard frames that it replaces. */
 static inline unsigned standard_frames(const ph_core* core, size_t payload_bytes) {
     const unsigned each = core->deliveries.datagram_max;
     return payload_bytes <= each ? 1 : (unsigned)((payload_bytes + each - 1) / each);
@@ -206,7 +222,8 @@ void send_frame(ph_core* core, struct delivery* delivery, unsigned index);
 /* The fragments that an ACK confirms: all before index `received`, and those set in `bits`. */
 struct received {
     unsigned received;
-    const uint8_t* bits; /* bit 0 of the first byte is fragment received / 8 * 8 */
+    /* Bitmap; its bit 0 is fragment `received` rounded down to a multiple of 8. */
+    const uint8_t* bits;
     size_t bytes;
 };
 
@@ -215,9 +232,10 @@ bool is_received(const struct received* has, unsigned index);
 void delivery_enqueue(ph_core* core, struct delivery* delivery, bool first);
 /* Sends a new message at once if the path allows it, and otherwise queues it. */
 void transmit_first(ph_core* core, struct delivery* delivery);
-/* Marks the fragments in `has` as arrived; NULL: all. `attempt`: the latest copy of the first frame
- * that arrived. `delay`: the ACK delay; NEVER: unknown, as when a reply replaces the ACK. Returns
- * whether `has` confirms a new fragment of a fragmented message. */
+/* Marks the fragments in `has` as arrived, or all fragments if `has` is NULL. `attempt`: the number
+ * of the latest transmission of the first frame that arrived. `delay`: how long the receiver held
+ * the ACK back, or NEVER if unknown, as when a reply replaces the ACK. Returns whether `has`
+ * confirms a new fragment of a fragmented message. */
 bool fragments_arrived(ph_core* core,
                        struct delivery* delivery,
                        const struct received* has,
@@ -226,8 +244,9 @@ bool fragments_arrived(ph_core* core,
 /* Stops tracking the delivery's frames in flight, without counting them as lost. */
 void flight_discard(ph_core* core, struct delivery* delivery);
 void fragment_lost(ph_core* core, struct fragment* fragment);
-/* Retransmits a lost fragment even if the window is full. A basic receiver acknowledges nothing
- * after a gap, so the later fragments fill the window until this one arrives. */
+/* Retransmits a lost fragment even if the window is full. A basic receiver (one without the flag
+ * EXTENDED) acknowledges nothing after a gap, so the later fragments fill the window until this one
+ * arrives. */
 void fill_gap(ph_core* core, struct delivery* delivery, unsigned index);
 /* Stops sending the delivery and puts it into `state`, with no retry timer. */
 void delivery_rest(ph_core* core, struct delivery* delivery, enum delivery_state state);
@@ -239,38 +258,43 @@ void delivery_retransmit(ph_core* core,
                          struct delivery* delivery,
                          enum delivery_state state,
                          bool at_once);
-/* Brings the next retransmission of delivery_retransmit() forward to `wait` from now, but no sooner
- * than one RTO. */
+/* Brings the delivery's timer-driven retransmission forward to `wait` from now, but to no less than
+ * one RTO from now. Does nothing unless the delivery is in the state RETRANSMITTING. */
 void delivery_retransmit_within(ph_core* core, struct delivery* delivery, uint64_t wait);
-/* Queues the first frame again, within the window; with `first`, at the front of the queue. */
+/* Queues the message's first frame for retransmission, subject to the congestion window. With
+ * `first`, the message goes to the front of the path's queue. */
 void delivery_resend(ph_core* core, struct delivery* delivery, bool first);
-/* Step 1 of serving a path: detects losses. False: a rate limit pauses the agent. */
+/* Step 1 of sending on a path: detects lost frames. Returns false if a rate limit has paused all
+ * sending; the other steps must then be skipped. */
 bool path_prepare(ph_core* core, struct path* path);
-/* Step 2: sends what the window allows. Returns early with a message that needs_probe(), or whose
- * successor in its sequence may start; call it again then. NULL: done. */
+/* Step 2 of sending on a path: sends the queued frames that the window allows. Returns NULL when
+ * done. Returns a message early if it needs_probe(), or if it is now fully sent and the next
+ * message of its conversation may start. Handle that message, then call this function again. */
 struct delivery* path_send_ready(ph_core* core, struct path* path);
-/* Step 3: handles an expired RTO, or sets the path's timer. */
+/* Step 3 of sending on a path: handles an expired RTO, or sets the path's timer. */
 void path_check_timeout(ph_core* core, struct path* path);
 /* Caps the RTO backoff after a failover: timeouts at the previous router say little about the new
  * one. */
 void paths_shorten_backoff(ph_core* core);
 
 /* --- retained_replies.c --- */
-/* Sends a reply outside the window and retains it. False: the delivery does not qualify, and must
- * be sent normally. */
+/* Sends a reply once, outside the congestion window, and retains it in case the caller asks again.
+ * False: the delivery does not qualify, and must be sent normally. */
 bool reply_send_and_keep(ph_core* core, struct delivery* reply);
 /* Retransmits the retained reply when a copy of its request, or a probe for it, arrives. */
 void reply_asked_again(ph_core* core, const struct frame* request);
 /* Retransmits all retained replies to one caller. Before it pings, a caller acknowledges the
  * replies that it has received, so a ping shows that the rest are lost. */
 void retained_replies_retransmit(ph_core* core, struct path* caller);
-/* Retransmits all retained replies, so that their callers acknowledge them promptly. For when the
- * application waits for those ACKs, or the agent has changed routers. */
+/* Retransmits all retained replies (see reply_send_and_keep()), so that their callers acknowledge
+ * them promptly. Call it when the application waits for those ACKs, or the agent has changed
+ * routers. */
 void retained_replies_hurry(ph_core* core, uint64_t now);
 
 /* --- throttle.c --- */
 void throttle_pause(ph_core* core, const struct frame* error);
-/* Resends a message after the pause, because the rate limit has refused one of its frames. */
+/* Queues a message to be resent after the rate-limit pause. Call it when a router has refused one
+ * of the message's frames as rate-limited. */
 void throttle_retry(ph_core* core, struct delivery* delivery);
 /* Whether the rate limit is why the message has not arrived by its deadline. */
 bool throttle_explains(const ph_core* core,
@@ -288,8 +312,9 @@ static inline bool uplink_is_queued(const ph_core* core) {
     return core->now < core->registration.schedule.queued_until;
 }
 
-/* All paths share the rate limit and the link to the router. While either is saturated, a late ACK
- * says nothing about a provider, and optional probes would displace messages. */
+/* Whether the link to the router is congested, or the router has recently rate-limited this agent.
+ * Both affect all destinations: a late ACK then says nothing about a provider, and optional probes
+ * would displace messages. */
 static inline bool uplink_is_saturated(const ph_core* core) {
     return uplink_is_queued(core) || throttle_is_recent(core, core->now);
 }
