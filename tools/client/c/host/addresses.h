@@ -7,9 +7,9 @@
 
 #include "protocol/registration/router_list.h"
 
-/* Byte offsets in a router_address, which holds an IPv6 address, a port, a gate number (see
- * gates_mark()) and an IPv6 scope id. IPv4 addresses are stored IPv4-mapped, so a router has the
- * same bytes on sockets of both families. */
+/* Byte offsets in a router_address, which holds an IPv6 address, a port, a gate number (0 for a
+ * plain router; see gates_mark()) and an IPv6 scope id. IPv4 addresses are stored IPv4-mapped, so a
+ * router's address has the same bytes whether it came from an IPv4 or an IPv6 socket. */
 enum { ADDRESS_V4_AT = 12, ADDRESS_PORT_AT = 16, ADDRESS_GATE_AT = 18, ADDRESS_SCOPE_AT = 20 };
 
 struct socket_address {
@@ -48,8 +48,8 @@ static inline struct router_address router_address_of(const struct socket_addres
     return address;
 }
 
-/* Converts an address for a socket of `family`. BSD kernels refuse a length that is not the
- * family's. */
+/* Converts an address for a socket of `family`. The result has the exact length of that family's
+ * sockaddr, because BSD kernels refuse any other. */
 static inline struct socket_address socket_address_of(const struct router_address* from,
                                                       int family) {
     struct socket_address address;

@@ -1,34 +1,41 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The background thread checks all sockets once per round (kRound), so idle agents cost little. A
- * "visit" reads one connection's socket and runs its timers; a busy agent's timers run to the
- * millisecond. Between rounds, the thread polls a socket only after finding datagrams that the
- * application left unread, so it seldom takes a datagram that the application is waiting for. */
+/* The background thread checks all sockets together once per kRound (a "round"), so idle agents
+ * cost little. In a "visit", the thread reads one connection's socket and runs its timers. An agent
+ * with recent traffic is also visited between rounds, so that its timers are accurate to 1 ms. The
+ * thread keeps a socket in its poll() set only after finding datagrams that the application left
+ * unread, so it seldom takes a datagram that the application is waiting for. */
 #include "host/background.h"
 
 #include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
 
-enum { READS_MAX = 8 /* per visit */, FEW_CALLS = 256 };
+/* READS_MAX: most socket reads each time the background thread services a connection. FEW_CALLS:
+ * see connection_called(). */
+enum { READS_MAX = 8, FEW_CALLS = 256 };
 
 static const uint64_t kRound = 50 * MS;
-static const uint64_t kTick = 1 * MS; /* the precision of poll() */
-/* Delay of the visit that checks, after traffic, whether the application still reads the socket. */
+static const uint64_t kTick = 1 * MS; /* shortest timer: poll() counts in milliseconds */
+/* This long after traffic, the background thread checks for datagrams that the application has left
+ * unread. */
 static const uint64_t kCheckInterval = 4 * MS;
-/* After output was delayed, the background thread visits the connection every kTick for this long,
- * so that the application's calls need not wake the thread. */
+/* After output was delayed for batching, the background thread services the connection every kTick
+ * for this long. Further calls that delay output then need not wake the thread. */
 static const uint64_t kTicksFor = 5 * MS;
-/* The output of a call within this many microseconds of the previous one may be delayed. */
+/* If the application calls the library within this many microseconds of its previous call, the
+ * resulting datagrams may be delayed for batching. */
 static const uint64_t kCallsFollow = 50;
-static const uint64_t kHeldBackMax = 500; /* us; longest delay of output while calls continue */
+/* Longest delay of outgoing datagrams, in microseconds, while the application keeps calling. Also
+ * the interval between socket reads in connection_catch_up(). */
+static const uint64_t kHeldBackMax = 500;
 
 /* State of the background thread. Lock order: process.lock, then a connection's lock. */
 static struct {
     pthread_mutex_t lock;
-    struct wakeup news; /* see connection_watch_unattended() */
+    struct wakeup news; /* set when the list `unattended` gains a connection */
     struct link all, unattended;
     bool has_lost_one;  /* a connection has closed since the thread began to poll */
-    struct wakeup wake; /* open while the thread runs */
+    struct wakeup wake; /* wakes the background thread; open while that thread runs */
     _Atomic uint64_t wake_at;
 } process = {.lock = PTHREAD_MUTEX_INITIALIZER,
              .news = {-1, -1},
@@ -52,7 +59,8 @@ static bool has_events(const struct connection* connection, bool messages_count)
     return core->events.first != NULL || (messages_count && connection->has_news);
 }
 
-/* Schedules the background thread's next visit, and wakes the thread if it would sleep past it. */
+/* Sets `visit_at`, when the background thread next services this connection. Wakes the thread if it
+ * would sleep past that time. */
 static void plan_visit(struct connection* connection, uint64_t now) {
     const ph_core* const core = connection->core;
     const bool sleeps = connection->sleepers != 0;
@@ -98,7 +106,7 @@ void connection_note_messages(struct connection* connection) {
     }
 }
 
-/* Returns whether datagrams have come. */
+/* Reads the socket once, and updates `*now`. Returns whether anything was received. */
 static bool read_datagrams(struct connection* connection, uint64_t* now) {
     struct transport* const transport = &connection->transport;
     const uint64_t before = transport->datagrams;
@@ -126,8 +134,8 @@ static void work(struct connection* connection, bool has_read, uint64_t now) {
 
 void connection_called(struct connection* connection, bool is_awaited, uint64_t now) {
     connection->calls = now < connection->traffic_at + kTicksFor ? connection->calls + 1 : 0;
-    /* Delay a message that nobody waits for only after FEW_CALLS calls in a row, because an
-     * application may exit right after sending a few. */
+    /* If the application awaits no result (a one-way send), delay the output only after FEW_CALLS
+     * calls in a row: an application may exit right after sending a few messages. */
     const bool follows =
         now < connection->called_at + kCallsFollow && (is_awaited || connection->calls > FEW_CALLS);
     connection->called_at = connection->traffic_at = now;
@@ -138,7 +146,8 @@ void connection_called(struct connection* connection, bool is_awaited, uint64_t 
         connection->holds_back = true;
         connection->due_at = min_u64(connection->due_at, now + kHeldBackMax);
     } else {
-        /* An application that only sends reads the ACKs in its own thread. */
+        /* During a rapid series of calls, read the socket here too, unless another thread waits on
+         * it. An application that only sends then processes its ACKs in its own thread. */
         const bool reads = follows && connection->sleepers == 0;
         connection->read_at = reads ? now : connection->read_at;
         const bool has_read = reads && read_datagrams(connection, &now);
@@ -176,7 +185,8 @@ void connection_attend(struct connection* connection, bool reads) {
     if (connection->closed || !(reads || connection->holds_back)) {
         return;
     }
-    if (connection->holds_back) { /* send before reading, since replies are awaited */
+    /* Send the delayed output before reading, since the application may await replies to it. */
+    if (connection->holds_back) {
         send_held_back(connection, false, now);
     }
     if (reads) {
@@ -203,7 +213,8 @@ void connection_attended(struct connection* connection) {
     plan_visit(connection, connection->told_at);
 }
 
-/* Returns like poll(). */
+/* Releases the lock, and polls the socket until `until` or the next timer. Returns the result of
+ * poll(). */
 static int sleep_on_socket(struct connection* connection, uint64_t until, uint64_t now) {
     const bool blocked = connection->transport.awaits_room;
     struct pollfd socket = {.fd = transport_fd(&connection->transport),
@@ -276,15 +287,16 @@ static void visit(struct connection* connection) {
     pthread_mutex_unlock(&connection->lock);
 }
 
-/* Descriptors for poll(), and their connections. The first is the wakeup. */
+/* The background thread's descriptors for poll(), and the connection of each. In the list that the
+ * thread sleeps on, the first descriptor is process.wake. */
 struct watch_list {
     struct pollfd* each;
     struct connection** connection;
     size_t count, size;
 };
 
-/* Adds a descriptor to the list. If memory is short it is skipped, and its agent is read only on
- * scheduled visits. */
+/* Adds a descriptor to the list. If out of memory, skips the descriptor, which only delays the
+ * reading of that socket. */
 static void watch(struct watch_list* list, int fd, struct connection* connection) {
     if (list->count == list->size) {
         const size_t size = 2 * list->size + 8;
@@ -343,8 +355,9 @@ static uint64_t visit_due(struct watch_list* list, uint64_t now) {
     return next;
 }
 
-/* Returns the earliest visit_at of all connections. Scheduling a visit does not wake the background
- * thread while it is busy, so the thread calls this before it sleeps. */
+/* Returns the earliest `visit_at` of all connections. Other threads do not signal a change of
+ * `visit_at` while the background thread is awake, so that thread calls this just before it
+ * sleeps. */
 static uint64_t first_visit(void) {
     uint64_t first = NEVER;
     for (struct link* at = process.all.next; at != &process.all; at = at->next) {
@@ -401,12 +414,12 @@ static void unlock_process(void) {
     pthread_mutex_unlock(&process.lock);
 }
 
-/* Runs in the child of a fork(). It has no background thread, and transport.c closes the
- * sockets. */
+/* Forgets all connections in the child of a fork(), which has no background thread. The fork
+ * handler in transport.c closes their sockets. */
 static void disown_all(void) {
     list_clear(&process.all);
     list_clear(&process.unattended);
-    wakeup_close(&process.news); /* the thread that waits on it is in the parent */
+    wakeup_close(&process.news); /* the thread that waits on `news` exists only in the parent */
     close_wakeup();
     unlock_process();
 }
@@ -437,8 +450,8 @@ bool connection_open(struct connection* connection,
     pthread_mutex_init(&connection->lock, NULL);
     connection->closed = true;
     int error = transport_open(&connection->transport, core, routers, port, false) ? 0 : errno;
-    /* Register after the transport's fork handlers, so that fork() takes process.lock before
-     * lock_lists(). */
+    /* Register these fork handlers after those of transport_open(). Prepare handlers run in reverse
+     * order, so fork() then takes process.lock before lock_lists(). */
     pthread_once(&once, watch_forks);
     connection->core = core;
     lock_process();

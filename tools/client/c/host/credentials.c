@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The ph_host of this library: libcrypto, and the files of a ph_identity. */
+/* Implements ph_host, the services that the protocol core needs from outside: cryptography from
+ * libcrypto, and the key and secret from the files that a ph_identity names. */
 #include "host/credentials.h"
 
 #include <errno.h>
@@ -74,7 +75,7 @@ bool credentials_open(const ph_identity* identity, ph_id* id, ph_key* key, bool*
 /* --- the host of a core --- */
 
 struct credentials {
-    ph_identity identity; /* only `notify` and `context`; the paths are NULL */
+    ph_identity identity; /* only `notify` and `context` are set; the file paths are NULL */
     void* crypto;         /* context for the ph_crypto functions; NULL without a key */
     bool has_secret;      /* a secret has been read at least once */
     char secret_file[];   /* absolute path, since the working directory may change */
@@ -84,7 +85,7 @@ static size_t read_secret(void* context, char secret[PH_SECRET_MAX]) {
     struct credentials* const credentials = context;
     char cause[CAUSE_MAX], text[2 * CAUSE_MAX];
     const size_t bytes = secret_file_read(credentials->secret_file, secret, cause);
-    if (bytes == 0) { /* the file may be being replaced */
+    if (bytes == 0) { /* perhaps temporary: the file may be in the middle of a replacement */
         const char* const outcome = credentials->has_secret ? "; the previous secret is used" : "";
         snprintf(text, sizeof text, "%s%s", cause, outcome);
         fail(&credentials->identity, credentials->secret_file, text);

@@ -104,8 +104,9 @@ static void ask_upgrade(struct dial* dial, const struct gate_url* url) {
     dial->step = DIAL_UPGRADE;
 }
 
-/* Returns the head of a response with this status; else NULL. Statuses 408, 429 and 5xx may be
- * temporary, so they count as a lost connection, not as a refusal. */
+/* Returns the HTTP response's status line and headers once they are complete and the status is
+ * `wanted`; else NULL. Any other status ends the stream. 408, 429 and 5xx may be temporary, so they
+ * count as a lost connection, not as a refusal. */
 static const char* read_response(struct dial* dial, const char* who, unsigned long wanted) {
     const char* const head = websocket_read_head(&dial->socket);
     if (head == NULL) {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* One attempt to reach a gate: TCP, the proxy's tunnel, TLS, and the upgrade to a WebSocket. */
+/* One attempt to connect to a gate (the WebSocket proxy in front of a router): TCP, an optional
+ * HTTP proxy tunnel, TLS, and the upgrade to a WebSocket. */
 #pragma once
 
 #include "host/addresses.h"
@@ -11,12 +12,12 @@ enum dial_step { DIAL_NONE, DIAL_TCP, DIAL_PROXY, DIAL_TLS, DIAL_UPGRADE, DIAL_O
 /* One connection attempt. After a failure, socket.tcp has the end state and the cause. */
 struct dial {
     enum dial_step step;
-    bool is_busy; /* the response was 429 or 503 */
+    bool is_busy; /* the HTTP status was 429 or 503 (overloaded) */
     struct websocket socket;
     char key[WEBSOCKET_KEY_BYTES + 1];
 };
 
-/* Starts connecting to `address`, which is the proxy's if the gate has one. */
+/* Starts connecting to `address`: the gate's address, or the HTTP proxy's if one is used. */
 void dial_begin(struct dial* dial,
                 const struct gate_url* url,
                 const struct router_address* address);

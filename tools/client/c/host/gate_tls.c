@@ -18,8 +18,8 @@ struct file_mark {
     uint64_t device, inode, bytes, changed_at, changed_at_ns, is_systems;
 };
 
-/* Loading the system's CA certificates takes 50 ms, so the agents of a process share the last
- * SSL_CTX. Guarded by lock_lists(). */
+/* The most recently created SSL_CTX, which the agents of a process share because loading the
+ * system's CA certificates takes 50 ms. Guarded by lock_lists(). */
 static void* last_context;
 static struct file_mark last_mark;
 
@@ -58,9 +58,10 @@ void gate_tls_release(void) {
  * frees it. Returns NULL on failure. */
 static void* context_for(const char* file) {
     const struct file_mark mark = mark_of(file);
-    /* Cache the context only if the file is over a second old: with coarse timestamps, another
-     * change could leave `mark` the same. This test assumes that the file system's clock agrees
-     * with ours; comparing the nanoseconds in `mark` works without that. */
+    /* Cache the context only if the CA file last changed over a second ago. With coarse timestamps,
+     * a second change soon after could leave `mark` the same and go unnoticed. If the file system's
+     * clock differs from ours, this test fails to protect, but the nanoseconds in `mark` still
+     * help. */
     const bool is_settled = (uint64_t)time(NULL) - mark.changed_at > 1;
     lock_lists();
     void* context = memcmp(&mark, &last_mark, sizeof mark) == 0 ? last_context : NULL;
@@ -84,7 +85,8 @@ static void* context_for(const char* file) {
     return context;
 }
 
-/* Requires a certificate for `host`. An IP address is not sent as SNI (RFC 6066, 3). */
+/* Makes the handshake verify that the server's certificate is for `host`. Also sends `host` as SNI,
+ * unless it is an IP address (RFC 6066, 3). Returns false on failure. */
 static bool expect_name(void* tls, const char* host) {
     openssl.SSL_set_verify(tls, VERIFY_PEER, NULL);
     openssl.SSL_set_hostflags(tls, NO_PARTIAL_WILDCARDS);
@@ -94,7 +96,8 @@ static bool expect_name(void* tls, const char* host) {
             openssl.SSL_ctrl(tls, SSL_CTRL_SERVER_NAME, 0, (void*)host) == 1);
 }
 
-/* Loads the client's certificate and key. Returns the file that cannot be used, or NULL. */
+/* Loads the client's certificate and key. Returns NULL on success, else the name of the file that
+ * cannot be used. */
 static const char* show_certificate(void* tls, const struct gate_url* url) {
     const char* const key = url->key_file != NULL ? url->key_file : url->cert_file;
     openssl.SSL_set_default_passwd_cb_userdata(tls, ""); /* no password prompt at the terminal */
@@ -107,8 +110,8 @@ static const char* show_certificate(void* tls, const struct gate_url* url) {
                : key;
 }
 
-/* Length of a file name for error texts. It excludes a query string that was appended after the
- * URL's fragment, and so became part of the name. */
+/* Returns how much of a file name to show in an error text: the part before any "?". A query string
+ * that was misplaced at the end of the URL, after #ca=FILE, becomes part of the file name. */
 static int shown_bytes(const char* file) {
     return (int)strcspn(file, "?");
 }

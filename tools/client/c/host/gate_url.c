@@ -17,7 +17,8 @@ bool is_gate_url(const char* text) {
     return strstr(text, "://") != NULL;
 }
 
-/* Copies `bytes` of text and a NUL to `*end`, advances `*end`, and returns the copy. */
+/* Copies `bytes` bytes of `text` to `*end` and adds a NUL. Advances `*end`, and returns the
+ * copy. */
 static char* keep(char** end, const char* text, size_t bytes) {
     char* const copy = memcpy(*end, text, bytes);
     copy[bytes] = 0;
@@ -92,7 +93,7 @@ static const char* variable(const char* lower, const char* upper) {
     return value != NULL ? value : "";
 }
 
-/* Whether the host is an address within ADDRESS or ADDRESS/BITS. */
+/* Whether `host` is an IP address within `network`, which has the form ADDRESS or ADDRESS/BITS. */
 static bool is_in_network(const char* host, char* network) {
     const int family = strchr(host, ':') != NULL ? AF_INET6 : AF_INET;
     const unsigned long all = family == AF_INET6 ? 128 : 32;
@@ -108,7 +109,8 @@ static bool is_in_network(const char* host, char* network) {
     return matches;
 }
 
-/* An item of NO_PROXY is *, a network, or a domain with or without a port. */
+/* Whether `text`, one item of NO_PROXY, matches the gate. An item is "*", an IP network, or a
+ * domain with an optional port. */
 static bool is_exempt_by(const struct host_and_port* gate, const char* text, size_t bytes) {
     char item[256], network[256];
     snprintf(item, sizeof item, "%.*s", (int)bytes, text);

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The address of a gate, wss://HOST[:PORT][/PATH][#ca=FILE&cert=FILE&key=FILE], and the proxy that
- * the environment names for it. */
+/* Parses the URL of a gate (the WebSocket proxy in front of a router),
+ * wss://HOST[:PORT][/PATH][#ca=FILE&cert=FILE&key=FILE], and finds the HTTP proxy for it from
+ * HTTPS_PROXY and NO_PROXY. */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
 struct host_and_port {
-    const char* host; /* without brackets */
+    const char* host; /* an IPv6 address has no brackets here */
     uint16_t port;
 };
 
@@ -16,7 +17,8 @@ struct gate_url {
     const char* shown; /* the URL for error texts, without credentials and files */
     bool has_tls;
     struct host_and_port gate;
-    const char* name;                           /* name to verify: the host without a final dot */
+    /* The name that the TLS certificate must match: the host without a trailing dot. */
+    const char* name;
     const char* login;                          /* USER:PASSWORD; may be NULL */
     const char* authority;                      /* host and port as they were written */
     const char* path;                           /* with the query, without the first slash */

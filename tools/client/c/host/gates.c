@@ -12,8 +12,9 @@ enum { QUEUED_MAX = 32 << 10, READY_MAX = 8 };
 
 /* --- opening and closing --- */
 
-/* Parses a gate's URL, and points `name` at the gate or its proxy. An invalid URL gets a dummy
- * address, so that its first connection attempt reports the cause. False: out of memory. */
+/* Parses the gate URL in name->host, and replaces `name` by the host and port to connect to: the
+ * gate's or its HTTP proxy's. An invalid URL gets a dummy address, so that its first connection
+ * attempt reports the error. Returns false if out of memory. */
 static bool read_url(struct gates* gates, struct router_name* name, struct gate_url* url) {
     if (!gate_url_read(url, name->host)) {
         return false;
@@ -126,8 +127,8 @@ static struct gate* gate_at(struct gates* gates, const struct router_address* ad
     return gate;
 }
 
-/* Flushes the stream, and updates the events that the set watches. gates_work() handles a stream
- * that has ended. */
+/* Sends the gate's queued bytes, and updates the socket's events in the epoll set. If the stream
+ * has failed, gates_work() closes it later. */
 static void settle(struct gates* gates, struct gate* gate) {
     struct tcp_stream* const stream = &gate->dial.socket.tcp;
     tcp_flush(stream);
@@ -204,7 +205,7 @@ bool gates_read(struct gates* gates, uint8_t* buffer, size_t size) {
     struct gate* const first = gates->first;
     const bool is_alone = !gates->has_udp && first != NULL && first->next == NULL;
     void* ready[READY_MAX] = {first};
-    const unsigned count = is_alone ? first->events != 0 /* saves the system call */
+    const unsigned count = is_alone ? first->events != 0 /* a lone socket needs no epoll_wait() */
                                     : system_set_ready(gates->set, ready);
     bool has_datagrams = gates->set < 0;
     gates->frames = gates->malformed = 0;
@@ -231,7 +232,8 @@ static void take_end(struct gates* gates, struct gate* gate, unsigned router) {
     redial_ended(&gate->redial, gates->core, router, failure, cause);
 }
 
-/* Performs the next step of redial_next(). Returns false if there is nothing to do now. */
+/* Does what redial_next() asks for this gate: connect, ping, give up or close. Returns false if
+ * there is nothing to do now. */
 static bool take_step(struct gates* gates, struct gate* gate, uint64_t* due) {
     struct websocket* const socket = &gate->dial.socket;
     const unsigned router = router_of(gates, gate);

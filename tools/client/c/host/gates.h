@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A transport's connections to the gates in its router list. One descriptor (an epoll set) covers
- * all of them and the transport's UDP socket, and stays the same as connections open and close. */
+/* A transport's WebSocket connections to the gates (proxies in front of routers) in its router
+ * list. One descriptor (an epoll set) covers all of them and the transport's UDP socket, and stays
+ * the same as connections open and close. */
 #pragma once
 
 #include "host/gate_dial.h"
@@ -12,7 +13,7 @@ struct gate {
     const struct gate_url* url;
     struct redial redial;
     struct dial dial;
-    short events; /* poll() events that the set watches; 0: the socket is not in it */
+    short events; /* poll() events watched for the socket; 0: it is not in the epoll set */
 };
 
 struct gates {
@@ -22,8 +23,9 @@ struct gates {
     struct gate_url* urls; /* one per name in `list`; `texts` is NULL for a plain router */
     struct gate* first;
     bool has_udp;
-    /* Frames that the last gates_read() received, and the malformed ones among them. The opening or
-     * the end of a connection counts like a frame, since gates_work() must follow. */
+    /* Number of frames that the last gates_read() received, and of the malformed ones among them. A
+     * connection that opens or ends also adds 1 to `frames`, so that the caller runs
+     * gates_work(). */
     uint64_t frames, malformed;
 };
 
@@ -34,26 +36,28 @@ bool gates_open(struct gates** made, struct router_list* list, ph_core* core);
 void gates_close(struct gates* gates);
 /* In the child of a fork(): closes the descriptors, and sends nothing. */
 void gates_abandon(struct gates* gates);
-/* Adds the transport's UDP socket to the set. Returns false and sets errno on failure. */
+/* Adds the transport's UDP socket to the epoll set. Returns false and sets errno on failure. */
 bool gates_watch_udp(struct gates* gates, int fd);
 
-/* If entry `name` of the router list is a gate, stores `name` + 1 in `address`. This tells apart
- * several gates, and a router, at the same host and port. */
+/* If entry number `name` of the router list is a gate, stores `name` + 1 as the gate number in
+ * `address`. Gates and routers that share a host and port thus get distinct addresses. */
 void gates_mark(const struct gates* gates, unsigned name, struct router_address* address);
 
 static inline bool is_gate(const struct router_address* address) {
     return read16(address->bytes + ADDRESS_GATE_AT) != 0;
 }
 
-/* Sends whole frames, or drops them while there is no connection. */
+/* Sends whole frames to the gate `to`. Drops them if its WebSocket is not open. */
 void gates_send(struct gates* gates,
                 const struct router_address* to,
                 const uint8_t* frames,
                 size_t bytes,
                 uint64_t now);
-/* Whether this gate's send queue is full. The set is readable when that may have changed. */
+/* Whether the send queue to the gate `to` is full. The epoll set becomes readable when the queue
+ * can drain. */
 bool gates_are_full(struct gates* gates, const struct router_address* to);
-/* Passes received frames to the core. Returns whether the UDP socket is readable. */
+/* Reads the gates' connections, and passes the frames to the core. Returns whether the transport's
+ * UDP socket is readable too. */
 bool gates_read(struct gates* gates, uint8_t* buffer, size_t size);
-/* Begins and ends connections. Returns when to call it again. */
+/* Opens, pings and closes the connections to gates as needed. Returns when to call it again. */
 uint64_t gates_work(struct gates* gates, uint64_t now);

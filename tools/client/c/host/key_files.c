@@ -45,7 +45,8 @@ static struct text* read_text(int fd) {
     return text;
 }
 
-/* Reads a file to which other users have no access. NULL: failed. */
+/* Reads a file, but only if may_hold_secret() accepts its permissions. On failure, writes the
+ * reason to `cause` and returns NULL. */
 static struct text* read_private(const char* path, char* cause) {
     /* Without O_NONBLOCK, opening a named pipe would wait for a writer. */
     const int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
@@ -85,8 +86,8 @@ static bool is_line_end(const char* at, const char* end) {
     return *at == '\n' || (*at == '\r' && (at + 1 == end || at[1] != '\n'));
 }
 
-/* Moves `at` to the first line that is neither blank nor a comment. Returns its length without the
- * white space around it; 0: there is none. */
+/* Advances `*at` to the first line that is neither blank nor a comment, and adds the skipped lines
+ * to `*line`. Returns that line's length without surrounding white space, or 0 if there is none. */
 static size_t first_entry(const char** at, const char* end, unsigned* line) {
     for (bool comment = false; *at < end; ++*at) {
         const bool ends_line = is_line_end(*at, end);

@@ -18,7 +18,7 @@ enum {
     INIT_NO_ATEXIT = 1 << 19
 };
 
-/* OSSL_PARAM. A list of them ends with one that has no name. */
+/* Same layout as OpenSSL's OSSL_PARAM. An array of these ends with an entry whose name is NULL. */
 struct parameter {
     const char* name;
     unsigned type;
@@ -26,7 +26,8 @@ struct parameter {
     size_t bytes, returned;
 };
 
-/* The result, the name and the parameters of each function. Opaque types are void. */
+/* The libcrypto functions to load, as F(return type, name, parameter types). Pointers to opaque
+ * types are void*. */
 /* clang-format off */
 #define FUNCTIONS(F) \
     F(int, BIO_free, void*) \
@@ -70,11 +71,13 @@ static struct { FUNCTIONS(AS_MEMBER) } lib;
 
 /* --- loading --- */
 
-/* On Apple silicon, dlopen() does not search the folder of Homebrew. */
+/* Colon-separated file names to try. On Apple silicon, dlopen() does not search Homebrew's
+ * directory, hence the full path. */
 static const char kUsualNames[] =
     "libcrypto.so.3:libcrypto.so.4:libcrypto.3.dylib:/opt/homebrew/lib/libcrypto.3.dylib";
 
-static _Thread_local const char* chosen_names; /* pthread_once() passes no argument */
+/* The argument of the loading function, since pthread_once() cannot pass one. */
+static _Thread_local const char* chosen_names;
 static bool loaded;
 
 static void load(void) {
@@ -82,7 +85,7 @@ static void load(void) {
 
     loaded = library_load(chosen_names, kSymbols, sizeof kSymbols / sizeof *kSymbols);
     if (loaded) {
-        /* The thread of an open agent still uses libcrypto while the application exits. */
+        /* Turn off OpenSSL's cleanup at exit: an open agent's thread may still be using it. */
         lib.OPENSSL_init_crypto(INIT_NO_ATEXIT, NULL);
     }
 }
@@ -98,8 +101,8 @@ bool libcrypto_load(void) {
     return loaded;
 }
 
-/* Clears the thread's errors after a failure, or the application's own use of OpenSSL would find
- * them. */
+/* Returns `succeeded`. After a failure, clears this thread's OpenSSL error queue, so that an
+ * application that also uses OpenSSL does not see our errors. */
 static bool checked(bool succeeded) {
     if (!succeeded) {
         lib.ERR_clear_error();
@@ -199,7 +202,8 @@ void libcrypto_delete_context(void* context) {
 
 /* --- Ed25519 keys --- */
 
-/* Copies the bytes of libcrypto's key, which may be NULL, and frees it. */
+/* Copies the raw Ed25519 key pair from the EVP_PKEY `opened` to `key`, and frees `opened`. Returns
+ * false if `opened` is NULL or another kind of key. */
 static bool take_key(ph_key* key, void* opened) {
     size_t bytes = PH_KEY_BYTES;
     const bool taken = opened != NULL && lib.EVP_PKEY_is_a(opened, "ED25519") == 1 &&
@@ -214,8 +218,9 @@ bool libcrypto_new_key(ph_key* key) {
            take_key(key, open_private_key(NID_ED25519, key->private_key));
 }
 
-/* The usual key file is a fixed prefix and the key (RFC 8410, section 7), in one line of base64.
- * OpenSSL 3.0 is slow to set up its generic PEM codecs, and does so for each key. */
+/* A typical Ed25519 key file is one line of base64: a fixed DER prefix and the key (RFC 8410,
+ * section 7). This form is read and written directly, because OpenSSL 3.0 is slow to set up its
+ * generic PEM codecs, and does so for each key. */
 static const char kPemBegin[] = "-----BEGIN PRIVATE KEY-----\n";
 static const char kPemEnd[] = "\n-----END PRIVATE KEY-----\n";
 static const uint8_t kDerPrefix[] = {
@@ -238,7 +243,8 @@ static void write_pem(const uint8_t* private_key, char text[PEM_BYTES_MAX]) {
     wipe(der, sizeof der);
 }
 
-/* NULL unless the text starts with exactly what write_pem() produces. */
+/* Fast path for PEM text that starts with exactly what write_pem() produces. Returns an EVP_PKEY,
+ * or NULL for any other text. */
 static void* open_usual_pem(const char* text, size_t bytes) {
     uint8_t der[DER_BYTES];
     const uint8_t* const private_key = der + sizeof kDerPrefix;
@@ -256,7 +262,7 @@ static void* open_usual_pem(const char* text, size_t bytes) {
 }
 
 static void* open_any_pem(const char* text, size_t bytes) {
-    char password[] = ""; /* keeps libcrypto from prompting for one */
+    char password[] = ""; /* keeps libcrypto from prompting for a password */
     void* const source = lib.BIO_new_mem_buf(text, (int)bytes);
     void* const opened =
         source != NULL ? lib.PEM_read_bio_PrivateKey(source, NULL, NULL, password) : NULL;

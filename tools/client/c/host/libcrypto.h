@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A ph_crypto made of OpenSSL's libcrypto, which is loaded at run time, and keys in PEM format. */
+/* Implements the ph_crypto functions, and keys in PEM format, with OpenSSL's libcrypto. The library
+ * is loaded at run time. */
 #pragma once
 
 #include "frames/frame.h"
@@ -23,7 +24,7 @@ void* libcrypto_new_context(void);
 void libcrypto_delete_context(void* context);
 
 bool libcrypto_new_key(ph_key* key);
-/* False: the text has no Ed25519 key, or an encrypted one. */
+/* Parses a PEM private key. Returns false if it is missing, encrypted or not Ed25519. */
 bool libcrypto_key_from_pem(ph_key* key, const char* text, size_t bytes);
-/* Returns the length of the text. */
+/* Writes the private key as PEM text, and returns the text's length. */
 size_t libcrypto_key_to_pem(const ph_key* key, char text[PEM_BYTES_MAX]);

@@ -5,22 +5,33 @@
 #include "host/system.h"
 
 enum {
-    BUSY_BYTES = 312500,      /* per kPeriod, 250 Mbit/s: enough to try padding */
-    FAST_BYTES = 1875000,     /* per kPeriod, 1.5 Gbit/s: enough to keep padding */
-    QUEUE_BYTES = 32 << 10,   /* with this much unsent in the socket, the link is the bottleneck */
-    SAMPLE_BYTES = 128 << 10, /* bytes sent between samples of the socket's queue */
-    STANDING_SAMPLES = 4,     /* samples in a row that mean congestion; fewer are a burst */
-    LONG_RTTS = 3,         /* long RTTs in a row that mean congestion; fewer may be a late thread */
-    LOSSES_PER_PERIOD = 8, /* losses per kLossPeriod that mean congestion */
-    HEARTBEAT_PADDING = 32 << 10, /* less padding is not worth an extra heartbeat */
+    /* Bytes sent per kPeriod (250 Mbit/s) from which datagram padding is tried briefly. */
+    BUSY_BYTES = 312500,
+    /* Bytes sent per kPeriod (1.5 Gbit/s) from which datagram padding stays on. */
+    FAST_BYTES = 1875000,
+    /* With this many unsent bytes in the socket, the link counts as the bottleneck. */
+    QUEUE_BYTES = 32 << 10,
+    /* Bytes sent between two samples of the socket's send queue length. */
+    SAMPLE_BYTES = 128 << 10,
+    /* This many consecutive samples of at least QUEUE_BYTES mean congestion; fewer are a burst. */
+    STANDING_SAMPLES = 4,
+    /* This many consecutive RTTs of at least kLanRtt mean congestion; fewer may come from a thread
+     * that was scheduled late. */
+    LONG_RTTS = 3,
+    /* This many lost frames within kLossPeriod mean congestion. */
+    LOSSES_PER_PERIOD = 8,
+    /* Minimum bytes of padding, sent or received, between two extra heartbeats that check the link
+     * for congestion. Less padding is not worth a heartbeat. */
+    HEARTBEAT_PADDING = 32 << 10,
 };
 
 static const uint64_t kPeriod = 10 * MS;
 static const uint64_t kFastFor = 50 * MS;
 static const uint64_t kPaddingTest = 20 * MS, kBetweenPaddingTests = 500 * MS;
 static const uint64_t kLanRtt = 1 * MS, kBetweenHeartbeats = 200 * MS;
-/* How long a link counts as congested. This spans several regular heartbeats, since congestion
- * control empties a queue now and then. */
+/* How long a link counts as congested after the last sign of congestion. This spans several regular
+ * heartbeats, because congestion control empties the queue now and then, and a heartbeat may see a
+ * short RTT at such a moment. */
 static const uint64_t kCongestedFor = 3000 * MS;
 static const uint64_t kLossPeriod = 1000 * MS;
 

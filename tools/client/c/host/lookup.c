@@ -7,7 +7,7 @@
 
 #include "host/addresses.h"
 
-/* A result is reusable this long after its lookup began. */
+/* Other agents may reuse a DNS result for this long after its lookup began. */
 static const uint64_t kRecent = 1000 * MS;
 
 struct lookup {
@@ -55,7 +55,8 @@ struct lookup_result lookup_numeric(const struct router_name* name) {
     return resolve(name->host, name->port, AI_NUMERICHOST);
 }
 
-/* The caller holds lock_lists(). */
+/* Frees the finished lookups that have no user and are too old for reuse. The caller holds
+ * lock_lists(). */
 static void free_unused(uint64_t now) {
     for (struct lookup** at = &lookups; *at != NULL;) {
         struct lookup* const lookup = *at;
@@ -97,7 +98,7 @@ void lookups_forked(void) {
     }
 }
 
-/* The caller holds lock_lists(). */
+/* Starts a thread that resolves `name`. Returns NULL on failure. The caller holds lock_lists(). */
 static struct lookup* start(const struct router_name* name, uint64_t now) {
     const size_t bytes = strlen(name->host) + 1;
     struct lookup* const lookup = malloc(sizeof *lookup + bytes);
@@ -148,7 +149,8 @@ bool lookup_take(struct lookup_user* user, struct lookup_result* result) {
     if (running) {
         return false;
     }
-    const struct lookup_result* const shared = &user->lookup->result; /* immutable from now on */
+    /* The lookup has ended, so its result is constant and can be read without the lock. */
+    const struct lookup_result* const shared = &user->lookup->result;
     const size_t bytes = shared->count * sizeof *shared->addresses;
     *result = (struct lookup_result){.error = bytes != 0 ? EAI_MEMORY : shared->error};
     if (bytes != 0 && (result->addresses = malloc(bytes)) != NULL) {

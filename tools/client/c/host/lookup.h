@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Finds the addresses of routers' names. A name server may take many seconds, so each lookup has a
- * thread of its own, which nobody waits for. The agents of a process share lookups. */
+/* Resolves routers' host names. A name server may take many seconds, so each lookup runs in its own
+ * detached thread. The agents of a process share lookups of the same name. */
 #pragma once
 
 #include "host/system.h"
@@ -22,12 +22,13 @@ struct lookup_user {
 
 /* Parses a host that is a numeric address. Never blocks. */
 struct lookup_result lookup_numeric(const struct router_name* name);
-/* Joins a running lookup of the name or, if `recent` is set, a lookup that has just ended.
- * Otherwise starts a new lookup. Returns false if there is no memory or no thread for it. */
+/* Attaches `user` to a running lookup of the name or, if `recent` is set, to a finished one that
+ * began under a second ago. Otherwise starts a new lookup. Returns false if memory or a thread
+ * cannot be allocated. */
 bool lookup_begin(struct lookup_user* user, const struct router_name* name, bool recent);
-/* Copies the result and leaves the lookup. Returns false if the lookup is still running. */
+/* Copies the result, and detaches `user` from the lookup. Returns false if it is still running. */
 bool lookup_take(struct lookup_user* user, struct lookup_result* result);
-/* Leaves the lookup, if any. The user's poller is not woken afterwards. */
+/* Detaches `user` from its lookup, if any. The user's poller is not woken afterwards. */
 void lookup_leave(struct lookup_user* user);
 /* Frees the results that nobody uses. */
 void lookups_release(void);

@@ -23,8 +23,8 @@ static inline struct timespec time_of(uint64_t us) {
                              .tv_nsec = (long)(us % 1000000) * 1000};
 }
 
-/* Disables cancellation, and returns the state for allow_cancel(). A thread must not be cancelled
- * in a system call while it has a lock. */
+/* Disables thread cancellation, and returns the previous state for allow_cancel(). Use it around
+ * system calls made under a lock, which a cancelled thread would never release. */
 static inline int hold_cancel(void) {
     int before;
     pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before);
@@ -42,11 +42,11 @@ static inline void close_fd(int* fd) {
     *fd = -1;
 }
 
-/* Guards the process's lists of transports and lookups, and the cached TLS context. No other lock
- * may be taken while it is held. */
+/* The process-wide lock for the lists of transports and DNS lookups, and the cached TLS context. No
+ * other lock may be taken while it is held. */
 void lock_lists(void);
 void unlock_lists(void);
-/* The new thread blocks all signals. Returns 0 or an errno. */
+/* Starts a thread that has all signals blocked. Returns 0 or an errno value. */
 int start_thread(pthread_t* thread, void* (*function)(void*), void* argument);
 /* Returns the number in an environment variable, or `most` if it is unset, invalid or out of
  * range. */

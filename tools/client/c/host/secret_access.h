@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Which files may hold a secret. The router has the same rule in its private_file.cpp. */
+/* The permission check for files that hold a secret or a private key. The router has the same rule
+ * in its private_file.cpp. */
 #pragma once
 
 #include <stdbool.h>
@@ -9,8 +10,9 @@
 
 enum { SECRET_FILE_BYTES_MAX = 64 << 10 };
 
-/* Docker, Podman and Kubernetes mount secrets under /run/secrets, read-only, with an owner and a
- * mode that the container's user cannot choose. Only the container sees the mount. */
+/* Whether the file is on a read-only mount under /run/secrets. Docker, Podman and Kubernetes put
+ * secrets there, with an owner and a mode that the container's user cannot choose. The mode does
+ * not matter, because only the container sees the mount. */
 static inline bool is_mounted_secret(int fd, const char* path) {
     const char* const below = strstr(path, "/var/") == path ? path + strlen("/var") : path;
     struct statvfs mount;

@@ -34,7 +34,8 @@ size_t tx_burst_lay_out(const struct gso_batch* gso_batch,
                         const uint8_t* const* datagram,
                         bool shares,
                         struct iovec* part) {
-    /* Padding. It is this large because posthaste-gate's clients choose their own frame lengths. */
+    /* Source of the padding bytes. Padding can be this long because posthaste-gate also uses this
+     * code, and its clients choose their own frame lengths. */
     static uint8_t zeros[GSO_BATCH_BYTES];
     size_t parts = 0;
     const uint8_t* from = gso_batch->first;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The GSO batches of one send system call. posthaste-gate uses this too. */
+/* Collects frames into the GSO batches of one send system call. posthaste-gate uses this too. */
 #pragma once
 
 #include <sys/uio.h>
@@ -22,16 +22,18 @@ static inline bool tx_burst_is_full(const struct tx_burst* burst) {
     return burst->count == TX_BURST || burst->datagrams == TX_BURST_DATAGRAMS;
 }
 
-/* Empties the burst. `shares`: the router accepts shared datagrams, which hold several frames or
+/* Empties the burst. `shares`: the receiver accepts datagrams that hold several frames or
  * padding. */
 void tx_burst_clear(struct tx_burst* burst, bool shares);
 void tx_burst_begin_gso(struct tx_burst* burst, const uint8_t* frame, size_t bytes);
-/* Adds the frame to the last GSO batch, if it fits. */
+/* Adds the frame to the burst's last GSO batch. Returns NOT_IN_GSO_BATCH if it does not fit.
+ * `pads_freely`: any amount of padding is allowed, instead of only a little. */
 enum gso_batch_place tx_burst_join_gso(
     struct tx_burst* burst, const uint8_t* frame, size_t bytes, bool pads_freely, bool has_gso);
-/* Fills `part` with the iovecs of a GSO batch, padding its datagrams to equal length. With
- * `shares`, sets the flag SHARED in the datagrams of a batch that has several frames. Returns the
- * number of iovecs, at most two per datagram. */
+/* Fills `part` with the iovecs of a GSO batch, padding its datagrams to equal length. If `shares`
+ * is set and the batch has several frames, sets the header flag SHARED in each datagram's first
+ * frame, which says that frames or padding may follow it. Returns the number of iovecs, at most two
+ * per datagram. */
 size_t tx_burst_lay_out(const struct gso_batch* gso_batch,
                         const uint8_t* const* datagram,
                         bool shares,

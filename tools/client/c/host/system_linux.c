@@ -28,7 +28,7 @@ _Static_assert(sizeof(struct system_message) == sizeof(struct mmsghdr) &&
                    offsetof(struct system_message, bytes) == offsetof(struct mmsghdr, msg_len),
                "the kernel takes a system_message as an mmsghdr");
 
-/* A kernel without GRO refuses UDP_GRO, and delivers datagrams one by one. */
+/* A failure to set UDP_GRO is ignored: a kernel without GRO delivers datagrams one by one. */
 int system_socket(int family, int buffer_bytes) {
     const int fd = socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), yes = 1;
     if (fd >= 0) {
@@ -152,8 +152,8 @@ static bool control(
     return epoll_ctl(poller->set, change, fd, &(struct epoll_event){events, {.u32 = bit}}) == 0;
 }
 
-/* poller_wake() reuses the `reader` wakeup. It is edge-triggered in the epoll set, so each write is
- * reported once. */
+/* The eventfd `reader` also serves poller_wake(). It is edge-triggered in the epoll set, so
+ * poller_wait() returns once for each write and need not clear it. */
 bool poller_open(struct poller* poller) {
     *poller = (struct poller){.alarm_at = UINT64_MAX,
                               .set = epoll_create1(EPOLL_CLOEXEC),
@@ -200,7 +200,9 @@ unsigned poller_wait(struct poller* poller, pthread_mutex_t* lock) {
     if (lock != NULL) {
         pthread_mutex_unlock(lock);
     }
-    do { /* retry after SIGSTOP, so that input is read before a timer declares it lost */
+    /* Retry on EINTR, which follows SIGSTOP and SIGCONT. The caller must read the input that came
+     * meanwhile before its timers treat that input as lost. */
+    do {
         count = epoll_wait(poller->set, event, sizeof event / sizeof *event, lock != NULL ? -1 : 0);
     } while (count < 0 && errno == EINTR);
     if (lock != NULL) {

@@ -20,7 +20,8 @@ static bool set_flags(int fd, int status) {
 
 /* --- UDP sockets --- */
 
-/* BSD kernels refuse a size above their limit, and keep their small default. */
+/* Sets a socket buffer size, and retries with smaller sizes. BSD kernels refuse a size above their
+ * limit instead of capping it, and would keep their small default. */
 static void set_buffer(int fd, int option, int bytes) {
     while (setsockopt(fd, SOL_SOCKET, option, &bytes, sizeof bytes) != 0 && errno == ENOBUFS &&
            bytes > 4096) {
@@ -47,7 +48,7 @@ int system_socket(int family, int buffer_bytes) {
     return fd;
 }
 
-/* BSD kernels do not report a route's MTU, so probes must find it. */
+/* Returns 0 (unknown): BSD kernels do not report a route's MTU. Path MTU probes find it instead. */
 unsigned system_mtu(int fd, int family) {
     (void)fd;
     (void)family;
@@ -108,7 +109,7 @@ void wakeup_set(const struct wakeup* wakeup) {
     if (wakeup->fd >= 0) {
         const int before = hold_cancel();
         const ssize_t written = write(wakeup->write_fd, "", 1);
-        (void)written; /* a full pipe is readable, too */
+        (void)written; /* failure is harmless: a full pipe is already readable */
         allow_cancel(before);
     }
 }
@@ -134,8 +135,8 @@ void poller_close(struct poller* poller) {
     wakeup_close(&poller->changed);
 }
 
-/* Wakes the polling thread if `needed`. A running poll() does not see changes to the poller, but
- * only a change that needs the thread sooner is worth a wakeup. */
+/* Makes a blocked poller_wait() return if `needed`, because a running poll() does not see changes
+ * to the poller. Only a new socket, a new event or an earlier alarm needs this. */
 static void restart_wait_if(struct poller* poller, bool needed) {
     if (poller->waits && needed) {
         poller->waits = false;
@@ -200,7 +201,8 @@ bool system_can_wait_for(int fd) {
     return fd >= 0 && fd < FD_SETSIZE;
 }
 
-/* Uses pselect(), because poll() cannot change the signal mask, and counts in milliseconds. */
+/* Uses pselect(), because poll() cannot change the signal mask and has only millisecond
+ * timeouts. */
 int system_wait(struct system_wait* wait, const sigset_t* mask) {
     struct pollfd* const ready = wait->ready;
     assert(system_can_wait_for(ready[0].fd) && system_can_wait_for(ready[1].fd));
@@ -215,7 +217,8 @@ int system_wait(struct system_wait* wait, const sigset_t* mask) {
     return count;
 }
 
-/* macOS has no unnamed semaphores. A read() from a pipe treats signals in the same way. */
+/* Uses a pipe, because macOS has no unnamed semaphores. Signals interrupt a read() from the pipe as
+ * they do sem_wait(). */
 void semaphore_open(struct semaphore* semaphore) {
     open_pipe(&semaphore->pipe, 0);
 }
@@ -231,7 +234,8 @@ void semaphore_post(struct semaphore* semaphore) {
 /* If the pipe could not be opened for lack of descriptors, this returns after 1 ms so that the
  * caller checks again, and signals do not end the wait. */
 bool semaphore_wait(struct semaphore* semaphore) {
-    static _Thread_local char byte; /* see struct system_wait */
+    /* Not on the stack, where it would confuse AddressSanitizer after a thread cancellation. */
+    static _Thread_local char byte;
     if (semaphore->pipe.fd < 0) {
         poll(NULL, 0, 1);
         return true;

@@ -12,8 +12,8 @@
 
 enum { IPV4_SAVES = 20 }; /* an IPv4 header is this many bytes shorter than an IPv6 header */
 
-/* A transport without a poller is not woken when a lookup ends. It polls for the result at
- * intervals of a quarter of the lookup's age, within these limits. */
+/* A transport without a poller is not woken when a DNS lookup ends. It checks for the result at
+ * intervals of a quarter of the time that the lookup has taken so far, within these limits. */
 static const uint64_t kLookupPollMin = 1 * MS, kLookupPollMax = 100 * MS;
 static const uint64_t kFullSocket = 1 * MS; /* delay before retrying a full socket */
 
@@ -21,7 +21,8 @@ static atomic_uint buffer_users;
 /* Guarded by lock_lists(). */
 static struct link open_transports = {&open_transports, &open_transports};
 
-/* Without CLOCK_BOOTTIME, as on macOS, CLOCK_MONOTONIC itself counts suspended time. */
+/* Returns the total time for which the system has been suspended, in microseconds. Returns 0
+ * without CLOCK_BOOTTIME, as on macOS, where CLOCK_MONOTONIC itself includes that time. */
 static int64_t suspended_us(void) {
 #ifdef CLOCK_BOOTTIME
     return (int64_t)clock_us(CLOCK_BOOTTIME) - (int64_t)now_us();
@@ -65,7 +66,8 @@ static void take_addresses(struct transport* transport, unsigned name, struct lo
     }
 }
 
-/* Begins the lookups that are wanted, and takes their results. Returns when to do it again. */
+/* Starts the DNS lookups that the router list asks for, and stores the results of finished ones.
+ * Returns when to call it again, or NEVER. */
 static uint64_t run_lookups(struct transport* transport, uint64_t now) {
     struct router_list* const list = &transport->routers;
     uint64_t due = NEVER;
@@ -104,7 +106,7 @@ static void tell_left_out(const struct transport* transport) {
 
 /* --- opening --- */
 
-/* Whether a router has an IPv6 address, or may get one. */
+/* Whether any router in the list is an IPv6 address, or a host name that might resolve to one. */
 static bool may_need_ipv6(const struct router_list* list) {
     bool needed = false;
     for (unsigned i = 0; i < list->name_count && !needed; ++i) {
@@ -115,7 +117,8 @@ static bool may_need_ipv6(const struct router_list* list) {
     return needed;
 }
 
-/* Returns a socket that has a port, and that takes IPv4 too. -1: see errno. */
+/* Opens a UDP socket bound to an ephemeral port; an IPv6 socket is dual-stack. Returns -1 and sets
+ * errno on failure. */
 static int bound_socket(int family) {
     const struct socket_address any = socket_address_of(&(struct router_address){{0}}, family);
     const int no = 0;
@@ -154,7 +157,7 @@ static bool open_sockets(struct transport* transport) {
     } else {
         if (may_need_ipv6(&transport->routers) && (channel[0].fd = bound_socket(AF_INET6)) >= 0) {
             channel[0].family = AF_INET6;
-        } else { /* perhaps the system has no IPv6 */
+        } else { /* IPv6 is not needed, or the system does not support it */
             channel[0].fd = bound_socket(AF_INET);
         }
         channel[1] = channel[0];
@@ -255,7 +258,9 @@ bool transport_open(struct transport* transport,
         errno = error;
         return false;
     }
-    if (!with_poller) { /* assume IPv4 at first; the core's buffers cannot grow later */
+    /* Allow the larger UDP payload of IPv4 until the router's address family is known, because the
+     * core's buffers cannot grow later. */
+    if (!with_poller) {
         core->deliveries.datagram_bytes = core->deliveries.datagram_max += IPV4_SAVES;
     }
     core->out.offers_sharing = true;
@@ -280,7 +285,8 @@ void transport_close(struct transport* transport) {
     }
     free(transport->lookups);
     transport->lookups = NULL;
-    close_descriptors(transport); /* no lookup wakes the poller any more */
+    /* Close the poller only now that no lookup thread can wake it. */
+    close_descriptors(transport);
     if (transport->gates != NULL) {
         gates_close(transport->gates);
         transport->gates = NULL;
@@ -344,7 +350,9 @@ uint64_t transport_work(struct transport* transport, uint64_t now) {
     }
     uint64_t due = ph_core_due(core, now);
     transport_send(transport, now);
-    while (transport->gates != NULL) { /* a failure makes the core ask its next router */
+    /* Repeat while there is output: if a gate's connection fails in gates_work(), the core queues a
+     * frame for its next router. */
+    while (transport->gates != NULL) {
         const int before = hold_cancel();
         due = min_u64(due, gates_work(transport->gates, now));
         allow_cancel(before);
@@ -353,7 +361,8 @@ uint64_t transport_work(struct transport* transport, uint64_t now) {
         }
         transport_send(transport, now);
     }
-    /* This must follow transport_send(), which resolves the core's router indexes to addresses. */
+    /* This must follow transport_send(): lookups change the router list, and transport_send() first
+     * has to turn the router index that the core chose into an address. */
     if (transport->lookups != NULL) {
         due = min_u64(due, run_lookups(transport, now));
     }
@@ -361,5 +370,6 @@ uint64_t transport_work(struct transport* transport, uint64_t now) {
         !is_gate(&transport->channel[transport->joined].router)) {
         due = min_u64(due, now + kFullSocket);
     }
-    return min_u64(due, core->registration.next_at); /* sending may have begun a heartbeat */
+    /* transport_send() may have sent a heartbeat, whose retransmission timer is not in `due`. */
+    return min_u64(due, core->registration.next_at);
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The channels to the routers: their source ports, and this host's MTU towards them. */
+/* Points a transport's sockets at the chosen routers, changes their source ports, and finds this
+ * host's MTU towards the router. */
 #include <unistd.h>
 
 #include "host/addresses.h"
@@ -12,20 +13,22 @@ enum { IPV4_UDP = 28, IPV6_UDP = 48 }; /* bytes of the IP and UDP headers */
 
 enum { JUMBO_MTU = 9000 };
 
-static const uint64_t kHoldPort = 30000 * MS; /* as long as the default lease */
+/* How long an old source port stays bound: the default lease of a registration. */
+static const uint64_t kHoldPort = 30000 * MS;
 
 int transport_socket(int family) {
     return system_socket(family, (int)setting("POSTHASTE_SOCKET_BUFFER", 1, SOCKET_BYTES));
 }
 
 /* Keeps the old source port bound for kHoldPort, with a socket that is never read. Otherwise a
- * router that has not learnt of the move would get "port unreachable" and consider the agent
+ * router that still sends to the old port would get ICMP "port unreachable", and consider the agent
  * dead. */
 static void hold_port(struct transport* transport, const struct socket_address* own, uint64_t now) {
     close_fd(&transport->previous_port);
     const int fd = transport->previous_port = system_socket(own->any.sa_family, 1);
     transport->previous_until = now + kHoldPort;
-    /* Skip this if descriptors are scarce: it doubles those of an agent with only one socket. */
+    /* Give up the port if half of the descriptor limit is in use: for an agent with only one
+     * socket, holding the port doubles the number of descriptors. */
     const bool is_scarce = !transport->connected && fd >= sysconf(_SC_OPEN_MAX) / 2;
     if (fd >= 0 && (is_scarce || bind(fd, &own->any, own->bytes) != 0)) {
         close_fd(&transport->previous_port);
@@ -47,8 +50,8 @@ static void change_port(struct transport* transport, struct channel* channel, ui
     }
 }
 
-/* Connects a channel to its router. If this fails, the router seems silent, and the next one is
- * asked. */
+/* Connects a channel's socket to its router. A failure needs no handling: the router then does not
+ * respond, and the core tries the next one. */
 static void connect_channel(struct transport* transport, unsigned index) {
     struct channel* const channel = &transport->channel[index];
     const int family = family_of(&channel->router);
@@ -61,7 +64,8 @@ static void connect_channel(struct transport* transport, unsigned index) {
             return;
         }
         channel->family = family;
-        wakeup_set(&transport->poller.reader); /* a reader may be polling the previous socket */
+        /* Wake any application thread that is still polling the replaced socket. */
+        wakeup_set(&transport->poller.reader);
     }
     const struct socket_address router = socket_address_of(&channel->router, family);
     connect(channel->fd, &router.any, router.bytes);
@@ -74,15 +78,17 @@ static void take_join(struct transport* transport) {
         transport->speed = (struct link_speed){0};
         transport->mtu_is_stale = true;
         if (transport->connected) {
-            wakeup_set(&transport->poller.reader); /* a reader may be polling the other channel */
+            /* Wake any application thread that is still polling the old router's socket. */
+            wakeup_set(&transport->poller.reader);
         }
     }
     transport->channel[transport->joined].has_registered = true;
     transport->moves_on_port = 0;
 }
 
-/* Points a channel at the router that the core has chosen. An unconnected socket also carries the
- * messages, so it keeps its port until it has tried every router. */
+/* Points a channel at the router that the core has chosen. A connected socket gets a new source
+ * port each time. The single unconnected socket also carries the agent's messages, so it gets a new
+ * port only after every router has been tried. */
 static void take_move(struct transport* transport, uint64_t now) {
     const struct registration* const r = &transport->core->registration;
     const unsigned index = transport->joined ^ transport->moving;
@@ -112,7 +118,8 @@ static unsigned mtu_towards(const struct router_address* router) {
 static void fit_datagrams(struct transport* transport) {
     struct deliveries* const all = &transport->core->deliveries;
     const struct router_address* const router = &transport->channel[transport->joined].router;
-    const bool v6 = family_of(router) == AF_INET6 || is_gate(router); /* a gate may use IPv6 */
+    /* Assume IPv6 header sizes for a gate, which may reach its router over IPv6. */
+    const bool v6 = family_of(router) == AF_INET6 || is_gate(router);
     const unsigned headers = v6 ? IPV6_UDP : IPV4_UDP;
     const unsigned mtu = is_gate(router) ? 0 : mtu_towards(router);
     all->datagram_bytes =

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Reads the datagrams of a socket into the core. With UDP GRO one of them may be a GSO batch of 64
- * KiB. So the buffers belong to the process, and an agent has one only while it reads. */
+/* Reads a socket's datagrams, and passes them to the core. With UDP GRO, one read may return a 64
+ * KiB batch of datagrams. Buffers of that size are too large to keep per agent, so the process
+ * pools them, and an agent borrows one only while it reads. */
 #include <stdlib.h>
 #include <sys/time.h>
 
@@ -9,9 +10,11 @@
 
 enum {
     SLOTS = 32, /* datagrams or GSO batches per system call */
-    /* Receive buffers (slots) used for large GSO batches; more would not fit the CPU cache. */
+    /* Batches per system call while the GSO batches are large; more would not fit the CPU cache. */
     GSO_BATCH_SLOTS = 4,
-    SLOT_BYTES = (64 << 10) + 192, /* the excess spreads the slots over the sets of the cache */
+    /* Buffer size for one datagram or GSO batch. The 192 extra bytes keep consecutive buffers from
+     * mapping to the same CPU cache sets. */
+    SLOT_BYTES = (64 << 10) + 192,
     SPARE_BUFFERS = 8,
 };
 
@@ -21,7 +24,8 @@ struct slot {
     _Alignas(struct cmsghdr) uint8_t control[64]; /* timestamp and GRO segment size */
 };
 
-/* Only the pages that datagrams have touched take memory. */
+/* Receive buffers for one system call. Only the pages that datagrams have touched use physical
+ * memory. */
 struct buffer {
     struct system_message message[SLOTS];
     bool wants_source;
@@ -64,10 +68,10 @@ void receive_buffers_free(void) {
     }
 }
 
-/* What the kernel has noted about a datagram. */
+/* What the control messages (cmsg) of a received datagram or GSO batch say. */
 struct notes {
     uint64_t came_at; /* arrival time in us of CLOCK_REALTIME; NEVER if unknown */
-    size_t each;      /* bytes of each datagram of a GSO batch, but for the last one */
+    size_t each;      /* GRO segment size in bytes; the last datagram may be shorter */
 };
 
 static struct notes notes_of(struct system_message* message) {
@@ -87,21 +91,23 @@ static struct notes notes_of(struct system_message* message) {
 
 /* --- a host that is short of processors --- */
 
-/* The host counts as busy after this many late reads, each within kBusyFor of the previous one. A
- * single stall is not enough. */
+/* The host counts as short of CPU time after this many late reads (see kBusyWait), each within
+ * kBusyFor of the previous one. A single stall is not enough. */
 enum { BUSY_READS = 16 };
 
 static const uint64_t kBusyWait = 10 * MS; /* a read is late if a datagram waited this long */
 static const uint64_t kBusyFor = 250 * MS;
-static const uint64_t kBusyTimeout = 200 * MS; /* minimum first RTO on a busy host */
+/* Minimum RTO before backoff while the host is short of CPU time. */
+static const uint64_t kBusyTimeout = 200 * MS;
 
-/* Time of the last late read, and the count of them, for the whole process. An update that is lost
- * in a race does no harm. */
+/* When a read last found a datagram that had waited kBusyWait, and the number of such reads in the
+ * current series. Process-wide; an update that is lost in a race does no harm. */
 static _Atomic uint64_t late_at;
 static atomic_uint late_reads;
 
-/* Detects a host that is short of CPU time, and then raises the RTO. Other agents on that host are
- * late too, and retransmissions would only add load. */
+/* Detects a host that is short of CPU time from how long datagrams `waited` in the socket (in
+ * microseconds), and then raises the RTO. Peers on the same host are then slow to ACK too, and
+ * retransmissions would only add load. */
 static void note_wait(ph_core* core, uint64_t waited, uint64_t now) {
     unsigned count = now < late_at + kBusyFor ? late_reads : 0;
     if (waited >= kBusyWait) {
@@ -113,7 +119,8 @@ static void note_wait(ph_core* core, uint64_t waited, uint64_t now) {
 
 /* --- reading --- */
 
-/* A connected socket spares the kernel the copy of the source address. */
+/* Sets whether reads return the source address. A connected socket does not need it, which saves
+ * the kernel a copy. */
 static void ask_for_source(struct buffer* buffer, bool wanted) {
     for (unsigned i = 0; wanted != buffer->wants_source && i < SLOTS; ++i) {
         buffer->message[i].header.msg_name = wanted ? &buffer->slot[i].source.any : NULL;
@@ -132,7 +139,8 @@ static bool is_router(const struct transport* transport, const struct socket_add
     return found;
 }
 
-/* Passes the frames of a datagram or GSO batch to the core. Returns their bytes without padding. */
+/* Passes the frames of a datagram or GSO batch to the core. Returns the frames' total length in
+ * bytes, without padding. */
 static size_t give_to_core(struct transport* transport,
                            struct datagrams all,
                            uint64_t came_at,
@@ -153,8 +161,8 @@ static size_t give_to_core(struct transport* transport,
     return frame_bytes;
 }
 
-/* Records a heartbeat's RTT. Excludes the time for which the application has left the response in
- * the socket. */
+/* Records a heartbeat's RTT, minus the time that the response lay unread in the socket.
+ * `real_arrival` is the kernel's receive timestamp, in microseconds of CLOCK_REALTIME. */
 static void take_rtt(struct transport* transport, uint64_t asked_at, uint64_t real_arrival) {
     if (!is_loopback(&transport->channel[transport->joined].router)) {
         const uint64_t real_now = clock_us(CLOCK_REALTIME), now = now_us();
@@ -187,7 +195,7 @@ static uint64_t read_socket(struct transport* transport, int fd, struct buffer* 
                              now);
             transport->speed.padding += message->bytes - frame_bytes;
             if (asked_at <= now &&
-                r->schedule.asked_at != asked_at) { /* the router has responded */
+                r->schedule.asked_at != asked_at) { /* the heartbeat got its response */
                 take_rtt(transport, asked_at, notes.came_at);
             }
         } else {
@@ -206,7 +214,7 @@ static uint64_t read_socket(struct transport* transport, int fd, struct buffer* 
     return now;
 }
 
-/* Returns whether the UDP socket is readable. */
+/* Reads the WebSocket connections to gates. Returns whether the UDP socket is readable too. */
 static bool read_gates(struct transport* transport, struct buffer* buffer) {
     struct gates* const gates = transport->gates;
     const int before = hold_cancel();
@@ -222,7 +230,7 @@ uint64_t transport_read_channel(struct transport* transport, unsigned index) {
     const int fd = transport->channel[index].fd;
     struct buffer* const buffer = buffer_take();
     if (buffer == NULL) {
-        /* No buffer: drop a datagram, or poll() spins. */
+        /* Out of memory: discard one datagram, or the caller's poll() loop would spin. */
         transport->drained = recv(fd, &(char){0}, 1, 0) < 0;
         return now_us();
     }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Sends the output of a core: which datagram leaves by which channel, and in which GSO batch. */
+/* Sends a core's outgoing frames: chooses each frame's socket, and packs frames into GSO
+ * batches. */
 #include <errno.h>
 #include <stdlib.h>
 
@@ -7,30 +8,32 @@
 #include "host/transport.h"
 
 enum {
-    /* Limited, because frames that the socket does not take have their authentication tags computed
-     * again. */
+    /* Most bytes of frames per send system call. This is limited because frames that a full socket
+     * refuses must have their authentication tags computed again. */
     TX_BURST_BYTES = 8 * GSO_BATCH_BYTES,
-    /* Socket buffer bytes that the kernel charges for an Ethernet-sized datagram beyond its
-     * data. */
+    /* Bytes that the kernel charges to a socket buffer for an Ethernet-sized datagram, beyond its
+     * payload: for a single datagram, and for one in a GSO batch. */
     OVERHEAD_ALONE = 852,
     OVERHEAD_IN_GSO_BATCH = 148,
-    GATE_BURST_BYTES = 2 << 20, /* what a gate queues per connection */
+    /* Assumed buffer space on a path through a gate: half of what a gate queues per connection. */
+    GATE_BURST_BYTES = 2 << 20,
 };
 
-/* BSD kernels report a full queue of the device by ENOBUFS. The socket stays writable then. */
+/* Whether a send error means a full queue. BSD kernels report a full interface queue with ENOBUFS,
+ * and the socket still polls as writable. */
 static bool is_full(int error) {
     return error == EAGAIN || error == ENOBUFS;
 }
 
-/* Whether a send error rejects GSO: the kernel has no GSO, the device no checksum offload, or the
- * path takes only shorter datagrams. */
+/* Whether a send error means that GSO cannot be used: the kernel lacks GSO, the NIC lacks checksum
+ * offload, or the segments exceed the path MTU. */
 static bool refuses_gso(int error) {
     return error == EIO || error == EINVAL || error == EMSGSIZE || error == ENOPROTOOPT ||
            error == EOPNOTSUPP;
 }
 
-/* Returns the number of GSO batches sent or dropped. If some remain, errno indicates a full socket
- * or a refusal of GSO. */
+/* Sends the burst on channel `index`. Returns the number of GSO batches that were sent or dropped.
+ * If that is less than burst->count, errno indicates a full socket or that GSO was rejected. */
 static unsigned send_burst(struct transport* transport,
                            unsigned index,
                            const struct tx_burst* burst) {
@@ -63,14 +66,14 @@ static unsigned send_burst(struct transport* transport,
         if (done < 0 && (is_full(errno) || (gso_batch[sent].frames > 1 && refuses_gso(errno)))) {
             break;
         }
-        /* Skip a batch that failed (no route, ICMP error); the core retransmits what matters. */
+        /* Drop a batch that failed (no route, ICMP error). The core treats it as packet loss. */
         sent += done > 0 ? (unsigned)done : 1;
     }
     return sent;
 }
 
-/* Sends `count` adjacent copies of a frame as one GSO batch. On false, errno is as after
- * send_burst(). */
+/* Sends `count` copies of a frame, which lie back to back at `first`, as one GSO batch. Returns
+ * false and sets errno if the socket is full or GSO was rejected. */
 static bool send_copies(struct transport* transport,
                         unsigned index,
                         const uint8_t* first,
@@ -120,7 +123,7 @@ static bool send_probe(struct transport* transport,
     return false;
 }
 
-/* False: the frame does not fit the last GSO batch. */
+/* Appends the frame to the burst's last GSO batch. Returns false if it does not fit. */
 static bool join_gso_batch(struct transport* transport,
                            struct tx_burst* burst,
                            const uint8_t* frame,
@@ -136,8 +139,8 @@ static bool join_gso_batch(struct transport* transport,
     return place != NOT_IN_GSO_BATCH;
 }
 
-/* Takes frames from the core until the burst is full. GSO probes and frames for the next router are
- * sent at once, ahead of the burst. */
+/* Takes frames from the core until the burst is full. Heartbeats that test GSO, and frames for a
+ * router that the agent is moving to, bypass the burst and are sent at once. */
 static void fill(struct transport* transport, struct tx_burst* burst, uint64_t now) {
     const struct output* const out = &transport->core->out;
     const size_t end = min_u64(out->used, out->taken + TX_BURST_BYTES);
@@ -179,8 +182,8 @@ static void send_output(struct transport* transport, uint64_t now) {
             gso_failed(&transport->gso, now);
             output_put_back(transport->core, burst.gso_batch[sent].first);
         } else if (sent < burst.count && !transport->moving) {
-            /* During a change of routers this branch is skipped and the rest of the burst is
-             * dropped, so that register frames do not wait behind it. */
+            /* The socket is full: keep the unsent frames for later. While the agent is changing
+             * routers they are dropped instead, so that register frames do not wait behind them. */
             transport->awaits_room = errno == EAGAIN && transport->gates == NULL;
             output_put_back(transport->core, burst.gso_batch[sent].first);
             out->blocked = true;
@@ -221,8 +224,8 @@ static void send_to_gate(struct transport* transport, uint64_t now) {
     out->taken = out->used = 0;
 }
 
-/* Sends a heartbeat that tests GSO. It leaves ahead of the output, which might fill a queue on the
- * way. */
+/* Sends a heartbeat that tests whether GSO works on the path. It is sent before the queued frames,
+ * which might fill a queue in the network and cause its loss. */
 static void probe_for_gso(struct transport* transport, uint64_t now) {
     struct output* const out = &transport->core->out;
     const struct output waiting = *out;
@@ -234,8 +237,9 @@ static void probe_for_gso(struct transport* transport, uint64_t now) {
     *out = waiting;
 }
 
-/* Moves new control frames ahead of the messages that wait for a full socket, so that the
- * registration does not expire. A deregister stays behind the messages. */
+/* While the socket is full, moves newly queued control frames, such as heartbeats, ahead of the
+ * queued messages, so that the registration does not expire. A deregister frame stays behind the
+ * messages. */
 static void overtake_backlog(struct transport* transport) {
     const struct output* const out = &transport->core->out;
     uint8_t* front = out->bytes + out->taken;
@@ -253,7 +257,8 @@ static void overtake_backlog(struct transport* transport) {
     }
 }
 
-/* Heartbeats measure the RTT, and tell the router whether it may pad freely. */
+/* Updates whether the router may pad its datagrams to this agent without limit. Heartbeats carry
+ * that permission and measure the RTT that it depends on, so this may send an extra heartbeat. */
 static void update_padding(struct transport* transport, uint64_t now) {
     ph_core* const core = transport->core;
     const struct registration* const r = &core->registration;
@@ -287,10 +292,12 @@ void transport_send(struct transport* transport, uint64_t now) {
     }
     (has_gate ? send_to_gate : send_output)(transport, now);
     allow_cancel(before);
-    /* Padding inside frames (out.pads) travels beyond the router, unlike datagram padding. So it
-     * needs a fast link; a nearby router is not enough. */
+    /* `out.pads` allows padding inside frames. Unlike padding between frames, which the router
+     * strips, it travels on to the receiver. It is therefore used only at a high send rate; a short
+     * RTT to the router is not enough. */
     transport->core->out.pads = transport->gso.pass && now < transport->speed.pads_until;
-    /* The kernel releases receive buffer space in steps of a quarter of the buffer. */
+    /* Compute how many full-sized datagrams the receive buffer holds. Only 3/4 of it counts,
+     * because the kernel releases the space of datagrams already read in steps of a quarter. */
     const size_t each =
         all->datagram_bytes + (transport->gso.pass ? OVERHEAD_IN_GSO_BATCH : OVERHEAD_ALONE);
     const size_t room = has_gate ? GATE_BURST_BYTES : transport->buffer_bytes / 4 * 3;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Loads a shared library at run time. Its user declares what it needs of the library's ABI, so the
- * client is compiled without the library's headers, and runs without the library. */
+/* Loads a shared library at run time. The calling code declares the functions and types that it
+ * needs, so the client compiles without the library's headers, and starts without the library. */
 #pragma once
 
 #include <stdbool.h>
@@ -11,8 +11,9 @@
 
 struct symbol {
     const char* name;
-    void* member; /* gets the function's address */
+    void* member; /* address of the function pointer that library_load() sets */
 };
 
-/* Loads the first file in the colon-separated `names` that has all symbols. False: none has. */
+/* Loads the first library in the colon-separated `names` that has all `symbols`, and sets their
+ * function pointers. Returns false if no library has them all. */
 bool library_load(const char* names, const struct symbol* symbols, size_t count);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Reads the headers in the head of an HTTP/1.1 request or response, which ends with a NUL. */
+/* Finds header fields in the head (start line and headers) of an HTTP/1.1 request or response. The
+ * head must be NUL-terminated. */
 #pragma once
 
 #include <stdbool.h>
@@ -10,9 +11,10 @@ struct http_value {
     size_t bytes;
 };
 
-/* The first header with this name in a line after `at`. */
+/* Returns the value of the first header called `name` in the lines after the one containing
+ * `at`. */
 struct http_value http_next_header(const char* at, const char* name);
-/* The last header with this name, without the white space around its value. */
+/* Returns the value of the last header called `name`, without surrounding white space. */
 struct http_value http_header(const char* head, const char* name);
-/* Whether the comma-separated list of some header with this name has the token. */
+/* Whether any header called `name` has `token` in its comma-separated value. Ignores case. */
 bool http_has_token(const char* head, const char* name, const char* token);

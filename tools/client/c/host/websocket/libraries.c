@@ -8,7 +8,8 @@
 
 enum { INIT_NO_ATEXIT = 1 << 19 };
 
-static const unsigned long kSystemError = 1UL << 31; /* ERR_SYSTEM_FLAG; the rest is an errno */
+/* OpenSSL's ERR_SYSTEM_FLAG. If an error code has this bit, its other bits are an errno value. */
+static const unsigned long kSystemError = 1UL << 31;
 
 struct openssl openssl;
 struct wslay wslay;
@@ -18,7 +19,8 @@ static const char* missing;
 #define IN_OPENSSL(result, name, ...) {#name, (void*)&openssl.name},
 #define IN_WSLAY(result, name, ...) {#name, (void*)&wslay.name},
 
-/* dlsym() finds the functions of libcrypto through libssl. */
+/* Loads libssl and wslay. dlsym() on libssl also finds the functions of libcrypto, its
+ * dependency. */
 static void load(void) {
     static const struct symbol kOpenssl[] = {OPENSSL_FUNCTIONS(IN_OPENSSL)};
     static const struct symbol kWslay[] = {WSLAY_FUNCTIONS(IN_WSLAY)};
@@ -27,7 +29,7 @@ static void load(void) {
         missing = "OpenSSL 3 is missing; install the package libssl3";
     } else if (!library_load("libwslay.so.1", kWslay, sizeof kWslay / sizeof *kWslay)) {
         missing = "the WebSocket library is missing; install the package libwslay1";
-    } else { /* the thread of an open agent still uses OpenSSL while the application exits */
+    } else { /* turn off OpenSSL's cleanup at exit: an open agent's thread may still use it */
         openssl.OPENSSL_init_crypto(INIT_NO_ATEXIT, NULL);
     }
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The parts of OpenSSL 3 and wslay 1 that are loaded at run time. Opaque types are void. */
+/* Declares the parts of OpenSSL 3 and wslay 1 (a WebSocket library) that are loaded at run time.
+ * Pointers to opaque types are void*. */
 #pragma once
 
 #include <stdint.h>
@@ -69,14 +70,14 @@
 
 /* clang-format on */
 
-/* struct wslay_frame_callbacks */
+/* Same layout as wslay's struct wslay_frame_callbacks. */
 struct wslay_callbacks {
     ssize_t (*send)(const uint8_t* data, size_t bytes, int flags, void* context);
     ssize_t (*receive)(uint8_t* to, size_t bytes, int flags, void* context);
     int (*make_mask)(uint8_t* to, size_t bytes, void* context);
 };
 
-/* struct wslay_frame_iocb: a WebSocket frame, or a piece of its payload. */
+/* Same layout as wslay's struct wslay_frame_iocb: a WebSocket frame, or a piece of its payload. */
 struct wslay_piece {
     uint8_t is_final, reserved, opcode;
     uint64_t payload_bytes;

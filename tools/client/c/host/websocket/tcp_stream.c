@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* OpenSSL reaches the socket through a BIO of this file. OpenSSL's socket BIO would raise SIGPIPE,
- * and make a system call for each record. */
+/* OpenSSL does its socket I/O through a custom BIO that this file defines. OpenSSL's own socket BIO
+ * would raise SIGPIPE, and make a system call for each TLS record. */
 #include "host/websocket/tcp_stream.h"
 
 #include <errno.h>
@@ -26,7 +26,7 @@ enum { SSL_WANTS_READ = 2, SSL_WAS_CLOSED = 6, SSL_CTRL_MODE = 33, SSL_RELEASES_
 void tcp_open(struct tcp_stream* stream, int fd) {
     *stream = (struct tcp_stream){.fd = fd};
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
-#ifdef TCP_NOTSENT_LOWAT /* else megabytes could wait in the kernel ahead of a heartbeat */
+#ifdef TCP_NOTSENT_LOWAT /* without this limit, a heartbeat could queue behind megabytes */
     setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &(int){UNSENT_MAX}, sizeof(int));
 #endif
 }
@@ -56,7 +56,9 @@ void tcp_end(struct tcp_stream* stream, enum stream_end end, const char* format,
 
 void tcp_begin_round(struct tcp_stream* stream) {
     stream->round_left = ROUND_BYTES;
-    if (stream->tls != NULL) { /* SSL_get_error() would take the application's errors for its own */
+    /* Clear errors left by the application's own use of OpenSSL, which SSL_get_error() would
+     * attribute to this connection. */
+    if (stream->tls != NULL) {
         openssl.ERR_clear_error();
     }
 }
@@ -173,7 +175,8 @@ void tcp_begin_tls(struct tcp_stream* stream, void* tls) {
     openssl.SSL_ctrl(tls, SSL_CTRL_MODE, SSL_RELEASES_BUFFERS, NULL);
 }
 
-/* Notes why a call of OpenSSL has not succeeded, unless it only waits for bytes. */
+/* Ends the stream with the reason why an OpenSSL call returned `result`, unless the call merely
+ * needs more input. */
 static void check_tls(struct tcp_stream* stream, int result) {
     const int error = openssl.SSL_get_error(stream->tls, result);
     const long verdict = openssl.SSL_get_verify_result(stream->tls);
@@ -185,7 +188,9 @@ static void check_tls(struct tcp_stream* stream, int result) {
         tcp_end(stream, STREAM_LOST, "the connection was closed");
         return;
     }
-    stream->end = STREAM_OPEN; /* an alert tells more than the loss that follows it */
+    /* Let the TLS error replace an earlier STREAM_LOST: a peer that sends an alert then closes the
+     * connection, and the alert says why. */
+    stream->end = STREAM_OPEN;
     if (verdict != 0) {
         tcp_end(stream,
                 STREAM_NO_TLS,
@@ -205,7 +210,9 @@ bool tcp_handshake(struct tcp_stream* stream) {
         return stream->end == STREAM_OPEN;
     }
     const int result = openssl.SSL_do_handshake(stream->tls);
-    if (result == 1) { /* only now, so that a peer without a handshake gets no large buffer */
+    /* Enlarge the read buffer only after the handshake, so that a peer that never completes it
+     * costs little memory. */
+    if (result == 1) {
         openssl.SSL_set_default_read_buffer_len(stream->tls, READ_BYTES);
     } else {
         check_tls(stream, result);

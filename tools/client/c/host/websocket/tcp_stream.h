@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The bytes of a TCP connection, plain or in TLS. No function waits or raises SIGPIPE. A stream
+/* A byte stream over TCP, with or without TLS. No function blocks or raises SIGPIPE. A tcp_stream
  * must not be moved in memory. */
 #pragma once
 
@@ -18,10 +18,10 @@ enum stream_end {
 
 struct tcp_stream {
     int fd;
-    void* tls; /* an SSL; NULL: plain */
+    void* tls; /* OpenSSL's SSL object; NULL without TLS */
     enum stream_end end;
     char cause[160];   /* text that explains `end` */
-    size_t round_left; /* bytes that this round may still take from the socket */
+    size_t round_left; /* bytes that may still be read until the next tcp_begin_round() */
     bool has_heard;    /* set when bytes arrive; the stream's user clears it */
     uint8_t* queue;    /* unsent bytes, from `first` to `last`; already encrypted with TLS */
     size_t queue_size, first, last;
@@ -35,20 +35,20 @@ __attribute__((format(printf, 3, 4))) void tcp_end(struct tcp_stream* stream,
                                                    enum stream_end end,
                                                    const char* format,
                                                    ...);
-/* Takes ownership of an SSL that is set up as client or server. All further bytes pass through
- * it. */
+/* Takes ownership of `tls`, an OpenSSL SSL object set up as client or server. All further reads and
+ * writes use TLS. */
 void tcp_begin_tls(struct tcp_stream* stream, void* tls);
-/* Goes on with the handshake of TLS. True: it is complete, or the stream is plain. */
+/* Continues the TLS handshake. Returns true once it is complete, or if the stream has no TLS. */
 bool tcp_handshake(struct tcp_stream* stream);
-/* Starts a round of reading; call it when the socket is readable. A round reads about 256 KiB at
- * most, so that other connections are not starved. */
+/* Call it when the socket is readable. Allows tcp_read() about 256 KiB more from the socket (one
+ * "round"); the limit keeps a fast connection from starving the others. */
 void tcp_begin_round(struct tcp_stream* stream);
-/* Returns the bytes read; 0 ends the round. Read until then, because data that TLS has buffered
- * does not make the socket readable. */
+/* Returns the number of bytes read, or 0 if no data is left or the limit of tcp_begin_round() is
+ * reached. Read until 0, because data that TLS has buffered does not make the socket readable. */
 size_t tcp_read(struct tcp_stream* stream, void* to, size_t bytes);
-/* Adds to the queue, which has no limit of its own. */
+/* Appends data to the send queue, which is unbounded. tcp_flush() sends it. */
 void tcp_write(struct tcp_stream* stream, const void* data, size_t bytes);
-/* Gives the socket as much of the queue as it takes. */
+/* Writes as much of the send queue as the socket accepts. */
 void tcp_flush(struct tcp_stream* stream);
 /* Queues the TLS close_notify alert. */
 void tcp_finish(struct tcp_stream* stream);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Uses wslay's frame API. Its event API copies each message, and does not support unmasked messages
- * from a client. */
+/* Uses the low-level frame API of the WebSocket library wslay. wslay's event API would copy each
+ * message, and does not support unmasked messages from a client. */
 #include "host/websocket/websocket.h"
 
 #include <stdio.h>
@@ -13,7 +13,7 @@ enum { CONTINUATION, TEXT, BINARY, CLOSE = 8, PING, PONG };
 
 enum { WSLAY_WANTS_READ = -100, WSLAY_PIECE_MAX = 4096 };
 
-enum { PONG_QUEUE_MAX = 64 << 10 }; /* no more pongs once this many bytes are unsent */
+enum { PONG_QUEUE_MAX = 64 << 10 }; /* pings get no pong while this many bytes are unsent */
 
 _Static_assert(WEBSOCKET_FRAME_MAX == (int)MTU_MAX, "each frame passes");
 _Static_assert(WEBSOCKET_BUFFER_MIN >= WEBSOCKET_FRAME_MAX + WSLAY_PIECE_MAX, "a piece fits");
@@ -89,7 +89,7 @@ void websocket_accept_of(const char key[WEBSOCKET_KEY_BYTES],
 
 /* --- what wslay calls --- */
 
-/* Collects the header and payload of a WebSocket frame into full TLS records. */
+/* wslay's send callback. Collects a WebSocket frame's header and payload into full TLS records. */
 static ssize_t write_piece(const uint8_t* data, size_t bytes, int flags, void* context) {
     struct websocket* const socket = context;
     (void)flags;
@@ -181,10 +181,10 @@ void websocket_close(struct websocket* socket, enum close_code code, const char*
 
 /* --- receiving --- */
 
-/* The Posthaste frames received in one round. */
+/* The Posthaste frames that one websocket_receive() call has collected but not yet passed on. */
 struct intake {
     uint8_t* buffer;
-    size_t whole; /* bytes of the frames that are complete */
+    size_t whole; /* bytes at the start of `buffer` that form complete frames */
     size_t used;
 };
 
@@ -195,7 +195,8 @@ static bool refuse(struct websocket* socket, enum close_code code, const char* r
     return false;
 }
 
-/* Checks the header of a WebSocket frame. wslay has checked the length of a control frame. */
+/* Validates a WebSocket frame's header, and prepares to read its payload. Returns false after a
+ * protocol violation. wslay has already checked the length of a control frame. */
 static bool begin_payload(struct websocket* socket, const struct wslay_piece* piece) {
     const bool is_data = piece->opcode < CLOSE;
     if (piece->is_masked ? socket->is_client : !socket->is_client && socket->needs_masks) {
