@@ -6,8 +6,8 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-/* Maximum number of callers that are sent their queue status in one pass. The others learn it from
- * a later pass or the ACKs of their pings. */
+/* Maximum number of callers that one call of tell_callers() informs about their queued requests.
+ * The others are informed by a later call, or by the ACKs of their pings. */
 enum { NOTICES_PER_CHECK = 64 };
 
 /* A drained provider delays closing for this long after it has told a caller of a free handler
@@ -15,22 +15,23 @@ enum { NOTICES_PER_CHECK = 64 };
 static const uint64_t kSelected = 500 * MS;
 /* Interval between inspections of the callers' queues. */
 static const uint64_t kCheckInterval = 25 * MS;
-/* Minimum time between extra passes of tell_callers(), which limits the rate of status frames when
- * the queue moves fast. */
+/* When a request that was reported as queued leaves the queue, callers are told before the next
+ * regular inspection, but at most once in this time. */
 static const uint64_t kNoticeGap = 5 * MS;
 /* Pause between scans of a caller's queue for expired requests, in microseconds per queued job. */
 static const uint64_t kSweepPerJob = 5;
 /* How long a draining or closing provider waits for RECALL_DONE after the latest recall. A caller
  * that has received no response retransmits its recall within this time. */
 static const uint64_t kLinger = 1000 * MS;
-/* Time that callers get to recall their queued requests after a handover begins. */
+/* Time that callers get to take back their queued requests after this provider begins to hand its
+ * conversations over to other providers. */
 static const uint64_t kHandoverStart = 500 * MS;
 
 /* --- recalls --- */
 
-/* Whether the job can still be recalled because its handler has not started. An application that
- * runs a conversation's handlers one at a time holds back the requests behind a running one, and
- * skips those that are cancelled. */
+/* Whether the request's handler has not started, so that the caller can still take it back. That
+ * includes a request that the application has received but holds back behind an earlier one of the
+ * same conversation: the application skips it once it is cancelled. */
 static bool is_unstarted(const ph_core* core, const struct job* job) {
     if (job->stage == JOB_QUEUED) {
         return inbox_may_remove(core, job);
@@ -101,8 +102,8 @@ static uint8_t recall(ph_core* core, struct job* job, const struct frame* probe)
                                                                                         : RECALLED;
 }
 
-/* Completes a recall. A request in a conversation keeps its ids when it moves, so its job remains,
- * to refuse further copies. Other jobs are forgotten. */
+/* Completes a recall. A request in a conversation keeps its ids when it moves to another provider,
+ * so this agent keeps its record (`job`) to refuse late duplicates. Other records are deleted. */
 static void confirm_recall(ph_core* core, struct job* job) {
     if (!job->is_ordered) {
         job_forget(core, job);
@@ -153,8 +154,8 @@ void backlog_close(ph_core* core) {
         struct job* const job = CONTAINER_OF(at, struct job, by_age);
         next = at->next;
         if (job->stage == JOB_RECALLED && job->order != NULL && follows_unstarted_job(core, job)) {
-            /* The caller retries this request and the earlier one, in order, once this agent is
-             * gone. */
+            /* This request must not move ahead of an earlier one that is still queued here. Send no
+             * RECALLED: the caller retries both, in order, once this agent is gone. */
             job_forget(core, job);
             continue;
         }
@@ -164,7 +165,8 @@ void backlog_close(ph_core* core) {
             signal_respond(core, job->caller, job->priority, &response);
         }
         if (job->stage == JOB_RECALLED && job->is_ordered) {
-            /* The later requests of the conversation must not move without this one. */
+            /* Mark the later requests of the conversation as moved too, so that they get no
+             * RECALLED of their own: they must not move without this one. */
             confirm_recall(core, job);
         }
     }

@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Remembers the providers whose replies have announced a free slot (capacity to start another
- * request), and sends requests there. Such a request bypasses the router's selection. It names its
- * capability, so access rules and policies apply, and it has the bit FREE_SLOT, so a provider that
- * the router would skip refuses it. */
+ * request), and sends requests directly to them, bypassing the router's load balancing. Such a
+ * request still names its capability, so that access rules and policies apply. It carries the bit
+ * FREE_SLOT, which makes a provider refuse it if the router would not have selected that
+ * provider. */
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/pool/pool.h"
 #include "protocol/transport/transport.h"
 
-/* How long an announced slot is used without a probe. A router needs longer than kLasts to notice a
- * silent provider. A request that is never retried gets less time, because it fails if the provider
- * has died meanwhile. */
+/* How long a provider's announcement of a free slot is trusted without a probe. A router needs
+ * longer than kLasts to notice a dead provider, so its choice would be no safer. The shorter time
+ * is for requests that are never retried, which fail if the provider has died meanwhile. */
 static const uint64_t kLasts = 1000 * MS, kLastsWithoutRetries = 5 * MS;
 
 static struct path* newest_free_provider(struct pool* pool) {
@@ -38,8 +39,8 @@ struct path* free_slot_take(const ph_core* core,
     if (peer == NULL || !core->registration.takes_marks) {
         return NULL;
     }
-    /* Use the slot only if the request needs no discovery probe. That probe would go to the
-     * provider's id, and could fail the request. */
+    /* Some requests first need a probe that identifies their receiver. Do not use the slot then:
+     * the probe would go to this provider's id, and its failure could fail the request. */
     const bool needs_no_probe =
         request->route.start == AT_ONCE ||
         (peer->incarnation != 0 && core->now < peer->incarnation_at + kLasts);
@@ -62,7 +63,7 @@ struct path* free_slot_take_any(struct pool* pool) {
 
 bool pool_start(ph_core* core, struct delivery* request) {
     if (core->now >= core->moves.backlog_until || !request->is_standalone ||
-        request->to.addressing != TO_ANY) { /* the other strategies express a preference */
+        request->to.addressing != TO_ANY) { /* other strategies prefer certain providers */
         return delivery_start(core, request);
     }
     if (!delivery_enter(core, request)) {

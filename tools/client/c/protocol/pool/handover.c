@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Decides when a draining provider gives up a conversation: once another provider is listed, and
- * the earlier messages of the conversation no longer need this agent. */
+/* Decides when a draining provider gives up a conversation: once the router lists another provider,
+ * and the earlier messages of the conversation no longer need this agent. */
 #include <stdlib.h>
 
 #include "protocol/pool/pool.h"
@@ -10,8 +10,8 @@
  * against the router's rate limit for registrations. */
 enum { CAPABILITIES_MAX = 32 };
 
-/* Delay before the first query, so that providers that are stopped together do not take each other
- * for successors. */
+/* Delay before the first query for other providers, so that providers that are stopped together do
+ * not hand their conversations over to each other. */
 static const uint64_t kFirstList = 100 * MS;
 /* Pause between queries for a capability's providers, and the timeout of each. */
 static const uint64_t kListAgain = 250 * MS, kListTimeout = 1000 * MS;
@@ -32,8 +32,8 @@ static struct successors* find(const struct handover* handover, const ph_id* cap
     return NULL;
 }
 
-/* Finds or starts the record of a capability's other providers. NULL: there is no room for it, so
- * this agent keeps serving the capability. */
+/* Finds or creates the record of a capability's other providers. Returns NULL at CAPABILITIES_MAX
+ * or without memory; this agent then keeps serving the capability. */
 static const struct successors* successors_of(ph_core* core, const char* capability) {
     struct handover* const handover = &core->handover;
     const ph_id id = offers_id_of(core, capability);
@@ -52,7 +52,8 @@ static const struct successors* successors_of(ph_core* core, const char* capabil
     return found;
 }
 
-/* Whether a successor other than the caller exists. A router never selects the sender itself. */
+/* Whether another provider could take over the conversations of `caller`. The caller itself does
+ * not count, because a router never selects a message's sender as its receiver. */
 static bool can_serve(const struct successors* successors, const ph_id* caller) {
     return successors != NULL && successors->count > (same_id(&successors->first, caller) ? 1 : 0);
 }
@@ -61,8 +62,9 @@ bool handover_has_successor(ph_core* core, const char* capability, const ph_id* 
     return can_serve(successors_of(core, capability), caller);
 }
 
-/* Whether one-way messages of the caller may still have to run here. They cannot move, since their
- * sender has discarded them. The core does not track them by conversation, so all of them count. */
+/* Whether one-way messages from `caller` may still have to run on this agent. They cannot move to
+ * another provider, since the sender keeps no copy. They are not tracked by conversation, so those
+ * of any conversation count. */
 static bool has_unhandled_messages(const ph_core* core, const struct sender* caller) {
     const size_t running =
         core->for_binding && !core->handover.is_serial ? caller->held[HANDLERS] : 0;
@@ -81,7 +83,8 @@ static bool blocks_later_seqs(const ph_core* core, const struct job* job) {
     if (inbox->loans != 0 && job->started_at == inbox->taken_at) {
         return true; /* the application took the job in its last batch, and may not have run it */
     }
-    /* The handler of an expired request may still run. */
+    /* If handlers run one at a time, wait even for an expired request while any handler of this
+     * caller is running: it may be this request's. */
     return core->handover.is_serial &&
            (is_wanted(job, core->now) || job->caller->held[HANDLERS] != 0);
 }
@@ -121,8 +124,8 @@ ph_error handover_refusal(ph_core* core, const struct arrival* arrival) {
             return PH_OK;
         }
     }
-    /* An earlier message of the conversation may still be in flight, and be unable to move to
-     * another provider. */
+    /* Have the sender retry later if an earlier message of the conversation still has to run here,
+     * or has not arrived yet. That message may be unable to move to another provider. */
     if (handover_must_wait(core, arrival->sender, order, NULL) ||
         (!order->is_handed_over && arrival->seq != order->next)) {
         return OVERLOADED;
@@ -145,8 +148,8 @@ void handover_listed(ph_core* core, const ph_id* capability, const struct listin
             found->first = *provider;
         }
     }
-    /* Withdraw the offer: routers keep a conversation with a draining provider for as long as it
-     * offers the capability. */
+    /* Another provider exists, so stop offering the capability. Until then, routers keep sending
+     * existing conversations to this agent, even while it drains. */
     if (found->count != 0 && core->registration.leave_by == 0 && !core->ended &&
         changes_hand_over(core, found->capability.capability)) {
         registration_start(core, core->now);

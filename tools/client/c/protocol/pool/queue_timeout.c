@@ -5,13 +5,15 @@
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/pool/pool.h"
 
-/* Missed deadlines after which the application is advised to set a queue timeout. */
+/* After this many requests have missed their deadlines mainly by waiting in the queue, the
+ * application is advised to set a queue timeout. */
 enum { MISSES_FOR_ADVICE = 10 };
 
-/* Sweeps are at least kSweepGap apart, plus kSweepPerItem for each caller and held job. */
+/* Scans for timed-out requests are at least kSweepGap apart, plus kSweepPerItem microseconds for
+ * each caller and each request in queue_timeout.held. */
 static const uint64_t kSweepGap = 1 * MS;
 static const uint64_t kSweepPerItem = 5;
-/* Minimum time before advise() notifies the application again. */
+/* Minimum time before the advice to set a queue timeout is repeated. */
 static const uint64_t kAdviseAgain = 600000 * MS;
 
 void ph_core_set_queue_timeout(ph_core* core, uint64_t timeout) {

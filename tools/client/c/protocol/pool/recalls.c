@@ -8,15 +8,18 @@
 #include "protocol/pool/pool.h"
 #include "protocol/transport/transport.h"
 
-/* Recalls that recalls_due() sends, and that it examines, per kTick. */
+/* Limits per kTick: how many RECALL frames recalls_due() sends, and how many pending recalls it
+ * examines. */
 enum { SENDS_PER_TICK = 16, EXAMINED_PER_TICK = 256 };
 
 static const uint64_t kTick = 10 * MS;
-static const uint64_t kWaitMax = 250 * MS; /* cap on a recall's backoff, unless the RTO is longer */
-/* A recall's target slot is used for this long plus one RTO. Later, its provider may have died. */
+/* Longest interval between retransmissions of a RECALL, unless the RTO is longer. */
+static const uint64_t kWaitMax = 250 * MS;
+/* A recalled request goes to the provider chosen for it only if the recall completes within this
+ * time plus one RTO. Later, that provider may have died, so the router selects one. */
 static const uint64_t kTargetLasts = 250 * MS;
-/* For this long after NOT_RECALLED, that provider's newest request is recalled instead of its
- * oldest. */
+/* For this long after a provider has refused a recall, the caller recalls its newest request there
+ * instead of its oldest, which would probably start before the recall arrives. */
 static const uint64_t kLateLasts = 5000 * MS;
 
 bool recall_was_tried(const struct delivery* request) {
@@ -55,11 +58,11 @@ void recall_start(ph_core* core, struct delivery* request, const ph_id* target) 
     }
 }
 
-/* Sends a recalled request to `target`, or to the capability if that is NULL. It gets a new
- * conversation id, so that no late frame about an earlier copy matches it, and a previous provider
- * treats it as new. */
+/* Sends a recalled request to `target`, or to its capability if `target` is NULL. The request gets
+ * a new conversation id, so that late frames about the earlier attempt do not match it, and so that
+ * a provider that had it before treats it as new. */
 static void move_standalone(ph_core* core, struct delivery* request, const ph_id* target) {
-    request->copies.open = 0; /* no copy can have started, so the move costs no retry */
+    request->copies.open = 0; /* no provider has started the request, so this is not a retry */
     request->returned_by = 0;
     delivery_reset(core, request);
     delivery_unindex(core, request);
@@ -116,7 +119,7 @@ uint64_t recalls_due(ph_core* core) {
         at = all->recalls.next;
         list_append(&all->recalls, at);
         struct recall* const recall = CONTAINER_OF(at, struct recall, link);
-        /* While the provider is silent, the pings find out when it is back. */
+        /* Send no recall to a silent provider. The pings for the request detect its return. */
         if (core->now >= recall->send_at && is_being_recalled(recall->request) &&
             is_responsive(core, recall->request->path) && !core->out.blocked) {
             send_recall(core, recall);

@@ -6,24 +6,28 @@
 #include "protocol/pool/pool.h"
 #include "protocol/transport/transport.h"
 
-/* A request of at least this size is not moved during a slow upload, however large the upload
- * is. */
+/* While a slow upload occupies the uplink, a fragmented request is not moved to another provider if
+ * it has this many bytes, or an eighth of that upload's size. */
 enum { LARGE_BYTES = 64 << 10 };
 
-/* An upload counts as slow after this long, plus four RTTs for slow start. */
+/* Sending a fragmented message counts as a slow upload once it has taken this long, plus four RTTs
+ * for slow start. */
 static const uint64_t kSlowUpload = 50 * MS;
-/* If a request is queued, its provider reports that within this time of accepting it. */
+/* A request is presumed to have started if its provider has not reported it as queued within this
+ * time of accepting it. */
 static const uint64_t kReported = 200 * MS;
 
-/* A standalone request moves with a new conversation id. It must not move once it has been retried
- * because a provider was silent, or the silent provider could run it again. */
+/* Whether the request may move to another provider. A request outside a named conversation
+ * (standalone) must not move after a retry that was caused by a silent provider: the move changes
+ * its conversation id, so that provider would not detect a duplicate and could run it again. */
 static bool may_move(const struct delivery* request) {
     return request->state == ACCEPTED && is_for_any(request) && !is_redirected(request) &&
            !has_parts(request) && !recall_was_tried(request) &&
            !(request->is_standalone && request->has_left_silent_provider);
 }
 
-/* Adds a movable standalone request to its pool. Without memory, it stays at its provider. */
+/* Adds the request to its pool's candidates for a move, if it may move and is not part of a named
+ * conversation. If allocation fails, the request just stays at its provider. */
 static void enter_pool(ph_core* core, struct delivery* request, bool is_oldest) {
     struct pool** const pool = &request->origin->pools[strategy_of(request)];
     if (!request->is_standalone || is_listed(&request->mobility.in_pool) || !may_move(request)) {
@@ -55,9 +59,9 @@ void pool_upload_progressed(ph_core* core, const struct delivery* upload) {
     }
 }
 
-/* A move sends the payload again. While uploads of a similar size wait for the uplink, a move
- * delays them by as much time as it saves. A request at a draining provider is exempt, because that
- * provider may not run it at all. */
+/* Whether moving the request, which sends its payload again, would delay other uploads. While
+ * uploads of a similar size wait for the uplink, a move costs them as much time as it saves. A
+ * request at a draining provider is exempt, because that provider may not run it at all. */
 static bool would_delay_uploads(const ph_core* core, const struct delivery* request) {
     return core->now < core->moves.uploading_until && request->fragments.count > 1 &&
            request->bytes >= min_u64(core->moves.upload_bytes / 8, LARGE_BYTES) &&
@@ -69,8 +73,8 @@ static bool can_recall(const ph_core* core, const struct delivery* request) {
            !would_delay_uploads(core, request);
 }
 
-/* Returns the request to recall: `oldest`, or the newest one at the same provider if a recall has
- * recently arrived there too late. */
+/* Returns the request to take back from the provider of `oldest`: normally `oldest` itself, but the
+ * newest queued one if a request there has recently started before its recall arrived. */
 static struct delivery* reachable_in_time(const ph_core* core, struct delivery* oldest) {
     for (struct link* at = oldest->path->deliveries.previous;
          core->now < oldest->path->queue.recalls_late_until && at != &oldest->route.in_path;
@@ -84,8 +88,9 @@ static struct delivery* reachable_in_time(const ph_core* core, struct delivery* 
     return oldest;
 }
 
-/* Also removes from the pool the requests that seem to have started. A request that is in fact
- * still queued is added again when its provider reports it as the head of its queue. */
+/* As a side effect, removes from the pool the requests that seem to have started. One that is in
+ * fact still queued is added again when its provider reports it as this caller's oldest queued
+ * request. */
 struct delivery* pool_next_request(const ph_core* core, struct pool* pool) {
     if (!list_is_empty(&pool->last_retries)) {
         return CONTAINER_OF(pool->last_retries.next, struct delivery, mobility.in_pool);
@@ -107,8 +112,9 @@ struct delivery* pool_next_request(const ph_core* core, struct pool* pool) {
     return NULL;
 }
 
-/* Recalls a request that is part of a conversation, for a handover. The request is not recalled if
- * later requests may already be at another provider, as after a withdrawal of the offer. */
+/* Takes back a request of a named conversation from a provider that is handing its conversations
+ * over. Does nothing if later requests of the conversation may already be at another provider, for
+ * example after the first provider has stopped offering the capability. */
 static void recall_ordered(ph_core* core, struct delivery* request) {
     const struct sequence* const sequence = request->sequence;
     if (sequence != NULL && may_move(request) && sequence->direct &&
@@ -146,12 +152,13 @@ struct pool* pool_take_status(ph_core* core, struct path* peer, const struct fra
     peer->free_slots.count = 0;
     core->moves.backlog_until = max_u64(core->moves.backlog_until, responsive_until(core, peer));
     struct delivery* const head = accepted_request(core, frame->number, peer);
-    if (head == NULL) { /* the named request has ended, or its ACK was lost */
+    if (head == NULL) { /* the reported request has ended, or its ACK was lost */
         queue->state = queue->state == QUEUE_EMPTY ? QUEUE_UNKNOWN : queue->state;
         return NULL;
     }
-    /* If a queue status was lost, the requests behind the head may also have been removed from
-     * their pools as started. Add them again. */
+    /* `head` is this caller's oldest request that is queued at `peer`. If an earlier report of the
+     * queue was lost, newer requests may have been presumed started and removed from their pools.
+     * Add them again. */
     for (struct link* at = peer->deliveries.previous;
          queue->state != QUEUE_OCCUPIED && at != &head->route.in_path;
          at = at->previous) {
@@ -160,7 +167,8 @@ struct pool* pool_take_status(ph_core* core, struct path* peer, const struct fra
     queue->state = QUEUE_OCCUPIED;
     queue->head_at = head->mobility.accepted_at;
     queue->head_is_for_id = head->to.capability[0] == 0;
-    /* A draining provider's request moves first, even before older ones. */
+    /* A request at a draining provider must move first, even before older ones. Unlink it, so that
+     * enter_pool() puts it at the front. */
     if ((queue->flags & IS_DRAINING) != 0 && may_move(head)) {
         list_remove(&head->mobility.in_pool);
     }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Reads and writes the frames that move requests. Their content is a header TLV, because the
- * content policies of older routers would treat an unknown payload as application data. */
+/* Reads and writes signals: the control messages with which callers and providers move queued
+ * requests. A signal is a header TLV, because the content policies of older routers would treat an
+ * unknown payload as application data. */
 #include "protocol/common/common.h"
 #include "protocol/pool/pool.h"
 #include "protocol/transport/transport.h"

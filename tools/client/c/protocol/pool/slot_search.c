@@ -1,19 +1,22 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Finds free slots for the queued requests to a capability: first those that replies have
- * announced, then by probes. The router selects the receiver of a probe to the capability, so its
- * strategies and access rules apply as to the request. */
+/* Finds providers with a free slot (capacity to start a request) for this caller's queued requests.
+ * Slots that replies have announced are used first; then the caller sends FIND_SLOT probes. The
+ * router selects the receiver of a probe to the capability, with the same strategy and access rules
+ * as for the request itself. */
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/pool/pool.h"
 #include "protocol/transport/transport.h"
 
 enum {
-    BURST = 4, /* probes between two pauses */
-    /* This many responses in a row from the request's own provider suggest that there is no
-     * other. */
+    BURST = 4, /* unsuccessful FIND_SLOT probes that are sent between two pauses */
+    /* If this many probes in a row reach the provider at which the request is already queued, that
+     * is probably the only provider, and probing slows down. */
     SOLE_MISSES = 8,
-    MANY_CALLERS = 8, /* if more callers wait at a provider, each probes less often */
-    COUNTED_MAX = 32, /* queued requests beyond this do not speed up probing */
+    /* If more callers than this have requests queued at a provider, each probes less often. */
+    MANY_CALLERS = 8,
+    /* A caller with more queued requests probes more often, up to this many requests. */
+    COUNTED_MAX = 32,
     MOVES_PER_PROBE = 32,
     /* After this many probes in a row without a response, the capability may have no provider. */
     SILENT_PROBES_MAX = 4,
@@ -23,13 +26,13 @@ enum {
  * than MANY_CALLERS wait at the provider, the pause grows with their number, up to
  * kManyCallersPauseMax. */
 static const uint64_t kPauseFirst = 12 * MS, kPauseMax = 400 * MS, kManyCallersPauseMax = 5000 * MS;
-/* The minimum pause is this times the number of pools that are probing, which bounds the probe rate
- * over many capabilities. */
+/* A pause between probes lasts at least this long for each pool that is probing. This bounds the
+ * total probe rate of a caller that uses many capabilities. */
 static const uint64_t kPausePerPool = 20 * MS;
 static const uint64_t kCheckInterval =
     25 * MS; /* recheck interval for a pool that sends no probe */
-/* Pause between probes under a rate limit, and the cap on contended_pause(). Probes then have half
- * the rate of the pings for one request. */
+/* Pause between probes after a router's rate limit has refused a frame, and the cap on
+ * contended_pause(). It is twice the interval at which a caller pings a pending request. */
 static const uint64_t kSparingPause = 1000 * MS;
 /* kSparingPause applies for this long after a rate limit has refused a frame. */
 static const uint64_t kLimitLasts = 30000 * MS;
@@ -50,7 +53,8 @@ static bool may_send(const ph_core* core) {
     return !core->out.blocked && !throttle_is_recent(core, core->now);
 }
 
-/* Moves requests to announced slots. Returns the first request that is left, or NULL. */
+/* Moves queued requests to providers that have announced free handler slots. Returns the next
+ * request that still needs a slot, or NULL. */
 static struct delivery* fill_free_slots(ph_core* core, struct pool* pool) {
     struct delivery* request;
     for (const struct path* peer; (request = pool_next_request(core, pool)) != NULL &&
@@ -61,9 +65,9 @@ static struct delivery* fill_free_slots(ph_core* core, struct pool* pool) {
     return request;
 }
 
-/* Returns the pause between probes when several callers wait at a provider. They all probe, so they
- * divide one probe per kPauseMax among them, in proportion to their requests. The pause is never
- * much longer than `oldest` has already waited. */
+/* Returns the pause between probes when `callers` callers have requests queued at a provider. All
+ * of them probe, so each pauses for kPauseMax times `callers`, divided by its own number of queued
+ * requests. The pause is never much longer than the request `oldest` has already waited. */
 static uint64_t contended_pause(const ph_core* core,
                                 const struct pool* pool,
                                 const struct delivery* oldest,
@@ -80,8 +84,8 @@ static uint64_t contended_pause(const ph_core* core,
     return min_u64(min_u64(kPauseMax * callers / requests, kSparingPause), waited + QUEUED_MS * MS);
 }
 
-/* Ends a probe that found no slot, and schedules the next. `callers`: how many wait at the provider
- * that responded; 0 without a response. */
+/* Ends a probe that found no free provider, and schedules the next. `callers` is the number of
+ * callers with requests queued at the provider that responded, or 0 without a response. */
 static void count_miss(ph_core* core, struct pool* pool, uint64_t callers, uint64_t least_pause) {
     const uint64_t limited_at = core->deliveries.paused_until;
     uint64_t pause = 0;
@@ -101,8 +105,8 @@ static void count_miss(ph_core* core, struct pool* pool, uint64_t callers, uint6
     pool_serve_at(&core->moves, pool, core->now + pause);
 }
 
-/* Directs the next probe to `peer`, except under the priority strategy, where only the router knows
- * whether that provider has become a standby. */
+/* Addresses the next probe to `peer` instead of the capability. Not so under the priority strategy:
+ * only the router knows whether a provider with a higher priority has appeared. */
 static void set_hint(struct pool* pool, const struct delivery* request, const struct path* peer) {
     pool->has_hint = strategy_of(request) != PH_PRIORITY;
     pool->hint = peer->id;
@@ -189,10 +193,13 @@ static struct pool* pool_with_probe(const ph_core* core, uint64_t probe) {
 static bool is_better_queue(const struct delivery* request,
                             const struct path* peer,
                             uint32_t waiting_senders) {
-    if (request->state == WAITING) { /* a provider that declares no slots never has a free one */
+    if (request->state == WAITING) {
+        /* The request is held in this caller for its last retry. A provider that has not declared
+         * its capacity never reports a free slot, so accept one that seems idle. */
         return waiting_senders == 0 && peer->delivery_count == (peer->ping != NULL ? 1U : 0U);
     }
-    /* A draining provider may not last until the request has finished. */
+    /* Any queue is better than that of a draining provider, which may exit before the request has
+     * finished. */
     return (request->path->queue.flags & IS_DRAINING) != 0;
 }
 
@@ -276,7 +283,8 @@ void pool_replied(ph_core* core, const struct delivery* request, struct path* pe
         return;
     }
     peer->free_slots.count = 0;
-    /* Providers of release 1.3.0 do not announce free slots, so ask with a probe. */
+    /* The reply announced no free slot, but providers of release 1.3.0 never do. If `peer` seems to
+     * have no queue, ask it with a probe. */
     if (has_backlog && request->state == ACCEPTED && peer->queue.state == QUEUE_EMPTY &&
         peer->queue.flags == 0 && core->now >= request->mobility.accepted_at + QUEUED_MS * MS) {
         set_hint(pool, request, peer);
@@ -284,7 +292,8 @@ void pool_replied(ph_core* core, const struct delivery* request, struct path* pe
     }
 }
 
-/* Reuses the slot at `target`, which is still free because the recall for it was refused. */
+/* Offers the free slot at the provider `target` to another request. It was meant for `request`,
+ * whose current provider has refused to give it back. */
 static void reuse_target(ph_core* core, const struct delivery* request, const ph_id* target) {
     struct pool* const pool = pool_of(request);
     struct path* const peer = path_find(core, target);

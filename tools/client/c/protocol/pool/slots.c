@@ -5,20 +5,24 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-/* A handler that replies within this time is fast. Slower ones get their requests one by one. */
+/* A handler that replies within this time counts as fast. After a slower one, an application
+ * without a handler limit gets one request per batch, because a request that waits in a batch
+ * cannot move to another provider. */
 static const uint64_t kFast = 20 * MS;
-/* A failure within this time of the handler's start counts against the capability's health. */
+/* A handler's failure raises the capability's failure score only if it occurs within this time of
+ * the handler's start. */
 static const uint64_t kImmediate = 1000 * MS;
-/* A slot offered to a caller stays reserved for this long, plus four RTTs to the router. */
+/* A handler slot that was reported to a caller as free stays reserved for this long, plus four RTTs
+ * to the router. */
 static const uint64_t kPromise = 20 * MS;
-/* How long a failing provider raises its reported load. The time doubles with each penalty, from
- * kPenaltyFirst to kPenaltyMax. */
+/* How long a provider whose handlers keep failing reports a higher load, so that routers select it
+ * less often. The time doubles with each repeat, from kPenaltyFirst to kPenaltyMax. */
 static const uint64_t kPenaltyFirst = 4000 * MS, kPenaltyMax = 32000 * MS;
-/* First period in which a failing capability takes no moved requests. Each further one is four
- * times as long. */
+/* Length of the first pause in which a capability whose handlers keep failing accepts no requests
+ * moved from other providers. Each further pause is four times as long. */
 static const uint64_t kPauseFirst = 25 * MS;
 
-enum { PAUSES_MAX = 5 }; /* the pause grows until the fifth, which lasts 6.4 s */
+enum { PAUSES_MAX = 5 }; /* kPauseFirst quadruples up to the fifth pause, which lasts 6.4 s */
 
 void ph_core_set_slots(ph_core* core, unsigned slots) {
     /* A C application has one queue, so messages to its id use the FOR_HANDLERS account too. */
@@ -61,22 +65,23 @@ size_t slots_count_free(ph_core* core) {
     const size_t limit = core->inbox.handlers_max;
     release_dropped(core);
     const size_t slots = limit != SIZE_MAX ? limit : core->slots.count;
-    /* An application that has not finished the messages it took last is busy in a handler that does
-     * not yield. */
+    /* If the application has not finished its last batch of messages (`loans`), it is busy in a
+     * handler that does not yield, and can start no other request. */
     return account->loans != 0 ? 0 : slots - min_u64(slots, core->quotas.sums.held[HANDLERS]);
 }
 
-/* Stops accepting moved requests for a failing capability for a while. The pause must end, because
- * only a successful request clears the failures. Only a failure after a pause has ended lengthens
- * the next pause, so a burst of invalid requests does not. */
+/* Temporarily stops accepting requests moved from other providers, for a capability whose handlers
+ * keep failing. The pause must end, because only a successful request clears the failures. Failures
+ * during a pause restart it but do not lengthen it, so a burst of invalid requests costs little. */
 static void pause_moves(struct health* health, uint8_t bucket, uint64_t now) {
     uint8_t* const pauses = &health->pauses[bucket];
     *pauses += now >= health->paused_until[bucket] && *pauses < PAUSES_MAX ? 1 : 0;
     health->paused_until[bucket] = now + (kPauseFirst << 2 * (*pauses - 1));
 }
 
-/* Two immediate failures in a row mark a capability as failing, and successes clear that. A failure
- * with an error code is usually the request's fault, so it takes eight such failures. */
+/* Updates a capability's failure score after a reply. Two failures in a row mark the capability as
+ * failing, and successes clear that. A failure with an error code is usually the request's fault,
+ * so it takes eight of those. */
 static void update_health(struct health* health,
                           uint8_t bucket,
                           enum reply_kind reply,
@@ -96,14 +101,16 @@ static void update_health(struct health* health,
     if (health->failing == 0) {
         health->penalty = health->penalty_until = 0;
     } else if (failed && *score >= FAILING_SCORE && now >= health->penalty_until) {
-        /* The penalty must end, or the least-loaded strategy would never try this agent again. */
+        /* Report a higher load for a limited time. Without a limit, the least-loaded strategy would
+         * never try this agent again. */
         health->penalty = min_u64(max_u64(2 * health->penalty, kPenaltyFirst), kPenaltyMax);
         health->penalty_until = now + health->penalty;
     }
 }
 
 void slots_note_reply(ph_core* core, struct job* job, enum reply_kind reply) {
-    if (job == NULL || job->started_at == 0) { /* a basic caller's request, which is not timed */
+    if (job == NULL || job->started_at == 0) {
+        /* Requests from basic clients (those without end-to-end ACKs) are not timed. */
         core->slots.are_fast = true;
     } else if (is_running(job)) {
         core->slots.are_fast = core->now < job->started_at + kFast;
@@ -125,8 +132,9 @@ bool slots_are_open(ph_core* core, const char* capability) {
     return is_selectable(core) && offers_cover(&core->offers.wanted, capability);
 }
 
-/* No slot is announced for a capability offered as a pattern. Its provider becomes a standby once
- * any agent offers the exact name, and only the router knows when that happens. */
+/* A provider that offers the capability through a name pattern announces no free slot. It must get
+ * no more requests once any agent offers the exact name, and only the router knows when that
+ * happens. */
 bool slots_may_announce(const ph_core* core, const struct job* job) {
     return job != NULL && job->extended && !job->is_ordered && job->count.offer != NULL &&
            !job->count.offer->is_pattern && core->inbox.account[FOR_HANDLERS].senders == 0 &&

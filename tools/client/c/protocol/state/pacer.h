@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The rate that the paths and feeds of an agent share after they have lost frames. */
+/* State of the pacer, which limits the combined send rate of an agent's flows that have recently
+ * lost frames. A flow is a unicast destination (struct path) or a pub/sub feed. */
 #pragma once
 
 #include "protocol/base/containers.h"
@@ -10,39 +11,49 @@ struct fading_count {
     uint64_t at;
 };
 
-/* Pacer state of one flow, embedded in each path and feed. */
+/* Pacer state of one flow: a unicast destination (struct path) or a pub/sub feed. */
 struct paced_flow {
     struct link waiting; /* node in pacer.waiting */
-    /* Time of the last loss; 0 if none, or if the flow has left the pacer since. */
+    /* Time of the flow's last loss; 0 if none, or if the pacer has stopped pacing the flow
+     * since. */
     uint64_t lost_at;
     uint64_t joined_at;            /* frames sent before this time were not paced */
     struct fading_count delivered; /* frames delivered in about the last RTT */
-    unsigned clean;                /* frames that have arrived since its last loss */
-    /* How often the flow has left the pacer. Each time doubles the `clean` count needed to leave
-     * again. */
+    unsigned clean; /* frames delivered since the flow's last loss or queueing delay */
+    /* How often the pacer has stopped pacing this flow because it had no losses. Each time doubles
+     * the number of loss-free frames (`clean`) required for the next time. */
     unsigned departures;
     bool is_feed;
-    bool has_many_receivers; /* each receiver has its own window for repairs */
+    /* The flow is a feed with more than two subscribers, and the publisher's own link is not
+     * congested. Each subscriber has its own window for retransmissions, so these windows do not
+     * limit the total rate. */
+    bool has_many_receivers;
 };
 
 struct pacer {
     uint64_t active_until;
-    double window;      /* frames per RTT; may be below 1 */
+    double window;      /* send rate of all paced flows, in frames per RTT; may be below 1 */
     double rtt;         /* smoothed over the flows, in microseconds; 0: not measured */
     double next_at;     /* when the next frame may be sent */
     uint64_t waited_at; /* when a flow last had to wait */
     bool slow_start;
-    unsigned clean;        /* frames that have arrived since the last loss */
-    uint64_t decreased_at; /* losses of earlier frames do not lower the window again */
-    uint64_t departed_at;  /* when a flow last left the pacer */
+    unsigned clean; /* frames that have arrived since the last loss */
+    /* When `window` was last lowered. Losses of frames sent before then do not lower it again. */
+    uint64_t decreased_at;
+    uint64_t departed_at; /* when pacing of a loss-free flow last ended */
 
     /* Statistics of recent frames. */
-    double queued, lossy; /* moving averages: fractions of frames that met a queue, or were lost */
-    struct fading_count delivered;       /* frames delivered in about the last RTT */
-    struct fading_count arrived, lost;   /* frame copies, in about the last four RTTs */
-    struct fading_count lost_frames;     /* distinct frames among the `lost` copies */
-    uint64_t losing_since, last_loss_at; /* first and latest loss of the current series */
-    unsigned losing_flows;               /* flows with a loss in the current series */
+    /* Moving averages: the fraction of RTT samples that show queueing delay, and the fraction of
+     * frames that were lost. */
+    double queued, lossy;
+    struct fading_count delivered; /* frames delivered in about the last RTT */
+    /* Frames that arrived, and that were lost, in about the last four RTTs plus TIMEOUT_MIN. A
+     * pub/sub frame counts once per subscriber. */
+    struct fading_count arrived, lost;
+    struct fading_count lost_frames; /* like `lost`, but a pub/sub frame counts only once */
+    /* Times of the first and the latest loss in the current series of closely spaced losses. */
+    uint64_t losing_since, last_loss_at;
+    unsigned losing_flows; /* flows that have lost a frame since `losing_since` */
 
     struct link waiting;             /* flows that wait to send, in round-robin order */
     const struct paced_flow* holder; /* flow that may send now; compared, never dereferenced */

@@ -5,7 +5,9 @@
 #include "protocol/base/containers.h"
 
 enum {
-    QUEUED_MS = 50,     /* providers of release 1.3.0 report a request as queued after this wait */
+    /* A provider of release 1.3.0 tells the caller that a request is queued once the request has
+     * waited this long. */
+    QUEUED_MS = 50,
     QUEUE_TOLD_MS = 80, /* within this time, any provider tells the caller of a queued request */
 };
 
@@ -15,19 +17,22 @@ enum {
 struct remote_queue {
     enum { QUEUE_UNKNOWN, QUEUE_EMPTY, QUEUE_OCCUPIED } state;
 
-    uint16_t flags;      /* IS_DRAINING and HANDS_OVER */
-    bool head_is_for_id; /* requests to an id may have a queue of their own */
-    /* Set when a request starts before its recall arrives. Until this time, the newest queued
-     * request is recalled instead of the oldest. */
+    uint16_t flags; /* IS_DRAINING and HANDS_OVER */
+    /* The oldest queued request is addressed to the provider's id, not to a capability. The
+     * provider may queue these two kinds separately. */
+    bool head_is_for_id;
+    /* Set when a request starts before the caller's attempt to take it back (recall) arrives. Until
+     * this time, the newest queued request is recalled instead of the oldest. */
     uint64_t recalls_late_until;
-    uint64_t head_at;     /* mobility.accepted_at of the oldest queued request */
-    uint64_t accepted_at; /* mobility.accepted_at of the newest request */
+    uint64_t head_at;     /* when the provider accepted the oldest request still queued */
+    uint64_t accepted_at; /* when the provider accepted this caller's newest request */
 };
 
 /* The free slots that a provider's replies have announced, and that this caller has not used. A
  * slot is capacity to start one request at once. */
 struct free_slots {
-    struct link link; /* node in free_providers of the pool of the last such reply */
+    /* Node in pool.free_providers, in the pool of the request whose reply last announced a slot. */
+    struct link link;
     unsigned count;
     bool is_announced;     /* the reply that is being processed announces a slot */
     uint64_t announced_at; /* time of the last announcement; 0 if none */
@@ -35,21 +40,29 @@ struct free_slots {
 
 enum { STRATEGIES = PH_LEAST_LOADED + 1 };
 
-/* The providers of one capability under one strategy, and the search for a free slot there. */
+/* A caller's requests to one capability with one load-balancing strategy, and its search for a
+ * provider that can start one of them at once (has a free slot). */
 struct pool {
-    struct link link;     /* node in moves.pools while the pool has requests */
-    struct link requests; /* accepted standalone requests that may be queued, oldest first */
+    struct link link; /* node in moves.pools while the pool has requests */
+    /* Requests outside named conversations that may be queued at their providers, oldest first. */
+    struct link requests;
     /* Requests on their last retry, which this caller holds until a provider has a free slot. */
     struct link last_retries;
-    struct link free_providers; /* struct path, by their latest announcement; the newest first */
-    uint64_t backlog_until;     /* until then, one of its requests counts as recently queued */
-    uint64_t next_at;           /* time of the next probe, or timeout of the current one */
-    uint64_t probe;             /* id of the outstanding probe, or 0 */
+    /* Providers (struct path) that have announced a free slot, the latest announcement first. */
+    struct link free_providers;
+    /* Until this time, the pool counts as backlogged, because a provider has reported one of its
+     * requests as queued. */
+    uint64_t backlog_until;
+    uint64_t next_at; /* time of the next probe, or timeout of the current one */
+    uint64_t probe;   /* id of the FIND_SLOT probe that awaits a response, or 0 */
     uint64_t probed_at;
-    unsigned misses;        /* consecutive probes that found no better provider */
-    unsigned holder_misses; /* consecutive probes that reached the request's own provider */
+    unsigned misses; /* consecutive probes that found no better provider */
+    /* Consecutive probes that reached the provider at which the request is already queued. */
+    unsigned holder_misses;
     unsigned silent_probes; /* consecutive probes without a response */
-    bool is_idle;           /* no request needs a probe, so `next_at` is not the end of a pause */
+    /* No request was waiting to move at the last check. A newly queued request may then be probed
+     * for at once, without waiting for `next_at`. */
+    bool is_idle;
     bool has_hint;
     ph_id hint; /* a provider that probably has a free slot */
 };
@@ -59,30 +72,38 @@ struct pool {
 struct recall {
     struct link link;
     struct delivery* request;
-    uint32_t incarnation; /* the provider's incarnation */
+    uint32_t incarnation; /* identifies the run of the provider that has the request */
     uint64_t send_at, wait;
     ph_id target;
-    /* After this time, `target` is ignored and the router selects the next provider. */
+    /* After this time, the recalled request no longer goes to `target`, the provider with a free
+     * slot. The router selects a provider instead. */
     uint64_t target_until;
 };
 
 /* State for moving a request to another provider, embedded in its delivery. */
 struct mobility {
     struct link in_pool;
-    uint64_t accepted_at; /* strictly increasing among the requests at one provider */
+    /* When the provider's ACK of the request arrived, adjusted to be strictly increasing per
+     * provider. */
+    uint64_t accepted_at;
     struct recall* recall;
-    uint32_t retained_by; /* the incarnation that has refused a recall, or 0 */
+    /* Incarnation (id of one run) of the provider that refused to give the request back, or 0. */
+    uint32_t retained_by;
 };
 
 struct moves {
     struct link pools, recalls;
-    uint64_t pools_at, recalls_at; /* no pool, or no recall, is due earlier */
-    uint64_t backlog_until; /* until then, some request counts as recently queued at a provider */
+    /* Earliest times at which pools_due() and recalls_due() have work. */
+    uint64_t pools_at, recalls_at;
+    /* Until this time, some request is presumed to be queued, because a provider has reported
+     * so. */
+    uint64_t backlog_until;
     uint64_t last_retries_until; /* no request stays in pool.last_retries beyond this time */
-    size_t searching;            /* pools that are probing */
-    /* Until then, a message that the uplink delays counts as progressing. */
+    size_t searching;            /* number of pools that are probing for a free slot */
+    /* Until this time, this agent's uplink counts as busy with a slow upload of a fragmented
+     * message. Large requests are not moved meanwhile. */
     uint64_t uploading_until;
-    size_t upload_bytes; /* size of that delayed message */
+    size_t upload_bytes; /* size of the message in that slow upload */
 };
 
 static inline void pool_serve_at(struct moves* all, struct pool* pool, uint64_t at) {
@@ -97,26 +118,28 @@ static inline void pool_serve_at(struct moves* all, struct pool* pool, uint64_t 
 
 enum { HEALTH_BUCKETS = 64, FAILING_SCORE = 100 };
 
-/* Recent immediate failures of the handlers. */
+/* Tracks handlers that fail soon after they start. Such a provider always looks idle, and would
+ * otherwise attract requests. The arrays are indexed by a hash of the capability. */
 struct health {
     uint8_t score[HEALTH_BUCKETS]; /* per capability: moving average of failures, up to 255 */
     /* Per capability: the time until which a failing capability accepts no moved request, and how
      * many such pauses have begun since its last success. */
     uint64_t paused_until[HEALTH_BUCKETS];
     uint8_t pauses[HEALTH_BUCKETS];
-    unsigned failing; /* buckets at FAILING_SCORE or above */
-    /* Duration and end of the period with a raised reported load. */
+    unsigned failing; /* entries of `score` that are at least FAILING_SCORE */
+    /* Duration and end time of the penalty: a period in which this agent reports a higher load, so
+     * that routers select it less often. */
     uint64_t penalty, penalty_until;
 };
 
 struct slots {
-    /* Number of slots (threads or waiting receive calls). Used if the inbox has no
-     * `handlers_max`. */
+    /* How many requests the application can run at once: its handler threads or waiting receive
+     * calls. Used only if inbox.handlers_max is SIZE_MAX. */
     size_t count;
-    struct link occupied; /* jobs that count against ph_set_slots() */
-    bool is_stalled;      /* the application does not use its free slots */
+    struct link occupied; /* running requests that count against the limit of ph_set_slots() */
+    bool is_stalled;      /* requests stay queued although the application has free slots */
     bool is_drained;      /* the router no longer selects this agent, so callers must not either */
-    bool are_fast;        /* the last handler finished quickly */
+    bool are_fast;        /* the last handler replied within kFast; see pool/slots.c */
     size_t promised;      /* free slots promised to callers that have probed */
     uint64_t promised_until;
 };
@@ -124,22 +147,26 @@ struct slots {
 /* The queued requests of all callers. */
 struct backlog {
     size_t jobs;
-    size_t started;   /* requests started since `checked_at` */
-    bool moves_fast;  /* requests start at a high rate, so callers are told of a queue much later */
+    size_t started; /* requests started since `checked_at` */
+    /* Requests started at 1,000 per second or more before the last check. Callers are then told
+     * that a request is queued only after a much longer wait. */
+    bool moves_fast;
     bool needs_check; /* recheck the queue status of each caller even if no job is queued */
     /* A request that was reported to its caller as the head of the queue has left the queue. */
     bool has_news;
     uint64_t checked_at, told_at;
-    size_t unconfirmed; /* recalled jobs whose callers may not know it */
+    size_t unconfirmed; /* requests given back to callers that have not confirmed this yet */
     /* When this agent last reported a free slot to a probe; a request to its id may follow. */
     uint64_t selected_at;
-    uint64_t recalled_at; /* when the last recall arrived */
+    uint64_t recalled_at; /* when a caller last asked to take back a request that can move */
 };
 
 struct queue_timeout {
     uint64_t limit;    /* longest time that a request may wait for a handler; 0 if unlimited */
-    uint64_t sweep_at; /* no request exceeds the limit earlier */
-    struct link held;  /* jobs that a binding has queued behind their conversation */
+    uint64_t sweep_at; /* time of the next scan for requests that exceed `limit` */
+    /* Requests that a language binding holds back until earlier requests of their conversation have
+     * finished. */
+    struct link held;
     /* Requests that have missed their deadlines after spending most of their time queued. A long
      * gap between two misses resets the count. */
     unsigned misses;
@@ -161,9 +188,9 @@ struct handover {
     bool is_active;
     bool is_serial; /* the application runs the handlers of a conversation one at a time */
     uint64_t begun_at;
-    /* Until then, the handover waits for retries of messages that were refused because the list of
-     * other providers had not arrived. */
+    /* Until this time, a draining agent waits for callers to retry the messages that it refused
+     * while it did not know whether other providers exist. */
     uint64_t retries_until;
-    struct link capabilities; /* struct successors */
+    struct link capabilities; /* list of struct successors, one per capability */
     size_t capability_count;
 };

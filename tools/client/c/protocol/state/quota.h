@@ -4,11 +4,14 @@
 
 #include "protocol/state/message.h"
 
-/* Limited resources. INBOX_MESSAGES and INBOX_BYTES have one value per account: add its index. */
+/* Limited resources, as indexes into `held`. INBOX_MESSAGES and INBOX_BYTES each start a range with
+ * one entry per inbox account: add FOR_HANDLERS or FOR_RECEIVE. */
 enum resource {
     INBOX_MESSAGES,
     INBOX_BYTES = INBOX_MESSAGES + ACCOUNTS,
-    HANDLERS = INBOX_BYTES + ACCOUNTS, /* running handlers; in C, only with ph_set_slots() */
+    /* Running handlers. For a C application, they are counted only if it has called
+     * ph_set_slots(). */
+    HANDLERS = INBOX_BYTES + ACCOUNTS,
     TRANSFER_BYTES,
     FEED_LONG_BYTES,
     OUT_OF_ORDER_BYTES,
@@ -18,7 +21,7 @@ enum resource {
 
 enum { REPLY_BYTES_MAX = 256 << 20, STREAM_BYTES_MAX = REPLY_BYTES_MAX / 4 * 3 };
 
-/* The sums of a tenant's senders, or of all tenants. */
+/* Total resource use of one tenant's senders, or of all tenants. */
 struct sums {
     size_t held[RESOURCES];
     unsigned holders[RESOURCES]; /* senders (or tenants) that hold any of the resource */
@@ -27,8 +30,8 @@ struct sums {
 /* Tenants or senders whose messages wait, in the order in which they are served. */
 struct round_robin {
     struct link members;
-    /* The member served last. It moves to the end of the list only when the next member is chosen,
-     * so that it goes behind those that have joined meanwhile. */
+    /* The entry of `members` that was served last. It moves to the end of the list only when the
+     * next entry is chosen, so that it goes behind entries that were added meanwhile. */
     struct link* served;
 };
 
@@ -38,23 +41,23 @@ struct tenant {
     struct sums sums;
     struct round_robin round_robin[ACCOUNTS];
     struct link in_round[ACCOUNTS];
-    /* Until then, the tenant's streamed replies have a shorter stall timeout, because one of them
-     * has blocked the application. */
+    /* Until this time, streamed replies to this tenant fail sooner if their caller stops reading,
+     * because one such reply has already blocked the application. */
     uint64_t hurried_until;
     uint64_t no_streams_until;
-    char name[PH_TENANT_BYTES]; /* empty: the agents without a tenant */
+    char name[PH_TENANT_BYTES]; /* empty for the group of agents that have no tenant */
 };
 
 enum { GIVEN_UP_MAX = 64 };
 
 enum { LAST_SEEN = 32 };
 
-/* The jobs of one caller that wait in the inbox. */
+/* One caller's requests that wait in the inbox for the application. */
 struct caller_queue {
     struct link jobs[ACCOUNTS];
     size_t counts[ACCOUNTS];
     uint64_t sweep_at;    /* when to next remove expired jobs */
-    uint64_t told_status; /* queue status in the last ACK frame to this caller */
+    uint64_t told_status; /* last result of queue_status() that was sent to this caller */
     uint16_t told_flags;
 };
 
@@ -65,8 +68,10 @@ struct sender {
     size_t held[RESOURCES];
     struct stored_list waiting[ACCOUNTS];
     struct link in_round[ACCOUNTS];
-    uint64_t frame_at;   /* arrival time of its last frame */
-    uint64_t slow_until; /* counts as slow until then, because its incomplete message was evicted */
+    uint64_t frame_at; /* arrival time of its last frame */
+    /* Set when a partly received message of this sender is evicted. Until this time, the sender's
+     * messages cannot evict those of others merely because those arrive slowly. */
+    uint64_t slow_until;
     /* Duplicate filter for this sender's latest messages, which a flood from others cannot
      * displace. */
     uint64_t last_seen[LAST_SEEN];
@@ -75,28 +80,37 @@ struct sender {
     /* State of the sender as a caller of this agent. */
     size_t jobs;
     struct link calling;
-    uint64_t selected_at; /* time of its last probe for a provider or a free slot; 0 if none */
+    /* When the sender last probed this agent to select a provider or find a free slot; 0 if
+     * never. */
+    uint64_t selected_at;
     struct caller_queue queue;
-    bool has_conversation; /* it has a named conversation with a capability of this agent */
-    struct link awaiting_reply, owed; /* lists of jobs; those in `owed` hold REPLY_BYTES */
-    struct link unacked;              /* jobs whose reply may still replace the request's ACK */
-    uint64_t confirmed_at; /* send time of the last ping that its current incarnation ACKed */
+    /* The sender has chosen a conversation id for messages to a capability of this agent. */
+    bool has_conversation;
+    /* Lists of the sender's requests (struct job). `awaiting_reply`: the sender still expects a
+     * reply. `owed`: the reply's memory counts against REPLY_BYTES. */
+    struct link awaiting_reply, owed;
+    /* Requests whose ACK is delayed, because a prompt reply would make it unnecessary. */
+    struct link unacked;
+    /* Send time of the last ping that the sender has ACKed: it was still running then. */
+    uint64_t confirmed_at;
     uint64_t no_streams_until;
-    /* Time of the sender's last frame that proves its access: a rule that denies the sender would
-     * have stopped that frame. */
+    /* Arrival time of the sender's last ping, which proves that the router's access rules still
+     * admit the sender. 0 if the ping proves nothing; see `was_called`. */
     uint64_t authorized_at;
-    /* This agent has called the sender. The sender's pings then pass as replies, and do not prove
-     * its access. */
+    /* This agent has sent the sender a message or request. Routers then let the sender's pings pass
+     * as replies, even if an access rule denies the sender. */
     bool was_called;
 };
 
-enum { CALLER_SILENT_MS = 1000 }; /* a caller that waits pings twice in this time */
+/* A caller that awaits a reply counts as silent after this long without a frame. It normally pings
+ * twice in this time. */
+enum { CALLER_SILENT_MS = 1000 };
 
 struct quotas {
     struct sums sums;
     struct tenant unknown; /* stands in for senders whose tenant is not known yet */
     struct link tenants, unasked;
-    bool contended; /* senders compete, so their tenants must be looked up */
+    bool contended; /* senders compete for a resource, so their tenants must be looked up */
     uint64_t ask_at;
 };
 
@@ -112,7 +126,7 @@ enum { LOANS_MAX = 32 };
 struct account {
     struct round_robin round_robin; /* tenants whose messages wait */
     size_t senders;                 /* number of senders whose messages wait */
-    size_t batch;                   /* messages that the application may take at once */
+    size_t batch;                   /* how many messages the application may take in one batch */
     size_t last_batch;
     bool had_more; /* messages were left waiting after the last batch */
     uint64_t taken_at;
@@ -122,20 +136,25 @@ struct account {
 
 /* Incoming messages that the application has not finished with. */
 struct inbox {
-    bool serves_id;                 /* a binding has a handler for the messages to the agent's id */
-    size_t messages_max, bytes_max; /* limits per account */
-    size_t handlers_max;            /* SIZE_MAX if running handlers are not counted */
-    bool is_polled; /* the application may see that a message waits, and then block to receive it */
+    /* Messages addressed to this agent's id go to handlers, like messages to its capabilities. */
+    bool serves_id;
+    size_t messages_max, bytes_max; /* limits for each element of `account` */
+    size_t handlers_max; /* limit on running handlers; SIZE_MAX if they are not counted */
+    /* The application polls a file descriptor for messages. If a waiting message were removed after
+     * that poll, the following receive call could block. */
+    bool is_polled;
     struct account account[ACCOUNTS];
 };
 
 /* The agents whose requests this agent has accepted. */
 struct callers {
     struct link all;
-    struct link blocked; /* jobs whose handlers wait for room */
+    /* Requests whose handlers are blocked until the next part of a streamed reply may be sent. */
+    struct link blocked;
     uint64_t check_at, blocked_check_at;
-    bool has_returned; /* this agent has returned a request unstarted */
-    /* Ring of the requests whose replies were abandoned because their callers were absent. */
+    bool has_returned; /* this agent has given some request back to its caller unstarted */
+    /* Ring of the requests whose replies were abandoned because their callers were unreachable. If
+     * such a caller pings again, it is told of the failure. */
     struct key given_up[GIVEN_UP_MAX];
     unsigned given_up_count;
 };
