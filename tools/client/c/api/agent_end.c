@@ -9,7 +9,8 @@ enum {
     /* Longest wait of ph_leave() for ph_drain(), so that a silent router cannot delay serving the
      * queued requests. */
     DRAIN_MS = 1000,
-    DEREGISTER_MS = 4000, /* wait for deregistration; a provider may have to fail over first */
+    /* Longest wait for deregistration. A provider may have to fail over to another router first. */
+    DEREGISTER_MS = 4000,
 };
 
 struct losses {
@@ -34,7 +35,8 @@ static void return_requests_in(ph_core* core, struct stored_list* list, uint64_t
     *list = kept;
 }
 
-/* Gives back the requests that the application has not received. */
+/* Gives back the queued requests that the application has not received, so that they move to
+ * another provider or fail at once. */
 static void return_requests(ph_agent* agent) {
     pthread_mutex_lock(&agent->taking);
     pthread_mutex_lock(&agent->lock);
@@ -181,7 +183,9 @@ void ph_close(ph_agent* agent) {
 static void refuse_new_messages(ph_agent* agent) {
     pthread_mutex_lock(&agent->lock);
     agent->core->leaving = true;
-    ph_core_set_slots(agent->core, 0); /* no other thread is left that could free a slot */
+    /* Lift the limit on running handlers (0: none), since no other thread is left to finish a
+     * request and make room for the queued ones. */
+    ph_core_set_slots(agent->core, 0);
     agent_note_messages(agent);
     pthread_mutex_unlock(&agent->lock);
 }

@@ -4,8 +4,8 @@
 
 #include "host/agent/agent.h"
 
-/* ph_open() waits for OPEN_MS, or for ADDRESS_MS per router address if that is longer. The agent
- * gives up on a silent address after 1 s. */
+/* ph_open() waits for OPEN_MS, or for ADDRESS_MS per router address if that is longer. ADDRESS_MS
+ * exceeds the 1 s after which the agent gives up on a silent address. */
 enum { OPEN_MS = 10000, ADDRESS_MS = 1250 };
 
 /* Waits for the first registration. Returns 0 or an errno value. */

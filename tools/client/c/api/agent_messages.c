@@ -4,7 +4,8 @@
 
 #include "host/agent/agent.h"
 
-enum { TAKEN_MAX = 2048 }; /* messages moved from the inbox to agent->taken at once */
+/* Limit on messages moved at once from the core's inbox to agent->taken, for ph_receive(). */
+enum { TAKEN_MAX = 2048 };
 
 /* Applies backpressure: waits while too much is in flight to `to`. The caller holds no lock, so
  * other threads continue. Returns PH_OK, or the reason why nothing can be sent. */
@@ -105,8 +106,8 @@ static ph_message* take_any(ph_agent* agent) {
 }
 
 /* Returns the next message or NULL, skipping requests whose callers have given up. If the
- * application uses ph_fd() and `timeout_ms` is not 0, the last queued message is never skipped: a
- * call after ph_fd() was readable must not block. */
+ * application uses ph_fd() and `timeout_ms` is not 0, the last queued message is never skipped,
+ * because ph_receive() must not block after ph_fd() was readable. */
 static ph_message* take(ph_agent* agent, int timeout_ms) {
     const bool polls =
         timeout_ms != 0 && atomic_load_explicit(&agent->polled, memory_order_relaxed);
@@ -125,9 +126,9 @@ int ph_remaining_ms(const ph_message* request) {
     return ms_until(ph_core_deadline(request));
 }
 
-/* Receives with a timeout of 0. During the grace period (see alarm.c) the agent's thread ignores
- * the socket, so this call reads it. At other times that thread may have acknowledged a message
- * without having set is_ready yet; taking the lock waits until it has. */
+/* Receives with a timeout of 0. If the agent's thread has left the socket to the application's
+ * threads (`callers_read`), this call reads it. Otherwise the agent's thread may have acknowledged
+ * a message without having set `is_ready` yet, and taking the lock waits until it has. */
 static ph_message* take_without_waiting(ph_agent* agent) {
     pthread_mutex_lock(&agent->lock);
     if (agent->polling.callers_read) {
@@ -169,8 +170,8 @@ ph_message* ph_receive(ph_agent* agent, int timeout_ms) {
     return message;
 }
 
-/* Sends the core's output, or delays it by up to LINGER_US so that replies in quick succession
- * leave together while more messages are queued. */
+/* Called after a reply; sends the core's output. If replies come in quick succession and more
+ * messages await ph_receive(), it delays the output by up to LINGER_US to send them together. */
 static void send_or_linger(ph_agent* agent, uint64_t now) {
     const bool follows = now - agent->replied_at < LINGER_US / 2;
     agent->replied_at = now;
@@ -238,12 +239,15 @@ ph_error ph_reply_part(ph_agent* agent,
     while (error == PH_OK && is_open(agent) && !ph_core_has_room(agent->core, request)) {
         struct job* const job = block_of(request)->job;
         job_block(agent->core, job, job->handler_thread == (uintptr_t)pthread_self());
-        if (agent->is_ready) { /* the core decides whether queued messages wait for this job */
+        /* Run the core soon, so that it checks whether this blocked handler holds up the queued
+         * messages of other senders. */
+        if (agent->is_ready) {
             wake_at(agent, now_us() + MS);
         }
         error = await(agent, FOR_ROOM, NEVER);
     }
-    /* Refuse parts during shutdown: ph_end() waits while messages make progress, maybe forever. */
+    /* Refuse reply parts during shutdown. ph_end() waits as long as messages make progress, so an
+     * endless stream would keep it from returning. */
     error = is_open(agent) ? error : PH_CLOSED;
     if (error == PH_OK) {
         const uint64_t now = now_us();

@@ -6,7 +6,8 @@
 
 typedef ph_error change_function(ph_core* core, const char* capability, uint64_t now);
 
-/* Makes a change in the core, and waits for the router's response. */
+/* Applies `function`, which changes the agent's offers or starts a drain, and waits for the
+ * router's response. */
 static ph_error change(ph_agent* agent,
                        change_function* function,
                        const char* capability,

@@ -60,8 +60,9 @@ static ph_error prepare_request(ph_agent* agent,
     return PH_OK;
 }
 
-/* Waits for the reply to `ticket`; the core enforces the timeout. The caller holds the lock. Ticket
- * 0 gives PH_NO_MEMORY. `detail` may be NULL. */
+/* Waits for the reply to the call that `ticket` identifies; the core enforces the timeout. The
+ * caller holds the lock. Returns PH_NO_MEMORY if `ticket` is 0, which means that the call could not
+ * start. `detail` may be NULL. */
 static ph_error await_reply(ph_agent* agent,
                             uint64_t ticket,
                             uint64_t now,
@@ -73,7 +74,8 @@ static ph_error await_reply(ph_agent* agent,
     struct waiter waiter = {
         .topic = FOR_REPLY, .ticket = ticket, .deadline = NEVER, .has_work = true};
     waiter_add(agent, &waiter);
-    /* Send delayed ACKs now if their timer would wake this thread before the reply does. */
+    /* Send delayed ACKs now if their timer would probably wake this thread before the reply does.
+     * The reply is expected within twice the duration of the previous wait. */
     if (now + 2 * agent->polling.last_wait > agent->core->arrivals.ack_at) {
         acks_hurry(agent->core, now);
     }
@@ -161,7 +163,8 @@ ph_error ph_request_stream(ph_agent* agent,
     }
     const uint64_t deadline = deadline_in(timeout_ms);
     pthread_mutex_lock(&agent->lock);
-    await_room(agent, &to, deadline); /* if that fails, the request waits in the core */
+    /* The result is ignored: if there is still no room to send, the core queues the request. */
+    await_room(agent, &to, deadline);
     const uint64_t now = now_us();
     const uint64_t timeout = deadline != NEVER ? deadline - min_u64(deadline, now) : NEVER;
     *made =
@@ -178,7 +181,8 @@ ph_error ph_request_stream(ph_agent* agent,
     return PH_OK;
 }
 
-/* Like ph_core_next_part(), and also records the request's progress. The caller holds the lock. */
+/* Like ph_core_next_part(), and also updates the stream's error, details and part count. The caller
+ * holds the lock. */
 static ph_error take_part(ph_stream* stream, ph_message** part) {
     ph_core* const core = stream->agent->core;
     struct queued taken;
@@ -247,7 +251,7 @@ void ph_free_gathered(ph_gathered* results, size_t count) {
     free(results);
 }
 
-/* The caller holds the lock. */
+/* Moves the results of a gather call to a new array. The caller holds the lock. */
 static ph_error take_results(ph_core* core, uint64_t ticket, ph_gathered** results, size_t* count) {
     *results = calloc(gather_count(core, ticket) + 1, sizeof **results);
     while (*results != NULL && ph_core_next_gathered(core, ticket, &(*results)[*count])) {
@@ -342,7 +346,7 @@ ph_error ph_tenant_of(ph_agent* agent, ph_id of, int timeout_ms, char name[PH_TE
     const uint64_t ticket = ph_core_tenant_of(agent->core, of, timeout_of(timeout_ms), now);
     const ph_error error = await_reply(agent, ticket, now, &reply, NULL);
     pthread_mutex_unlock(&agent->lock);
-    if (reply != NULL) { /* a TLV has at most 255 bytes */
+    if (reply != NULL) { /* the reply is the value of one TLV, so it has at most 255 bytes */
         memcpy(name, reply->data, reply->bytes);
         name[reply->bytes] = '\0';
     }

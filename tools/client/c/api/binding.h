@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* The interface that the Python package calls through ctypes; posthaste/native.py mirrors these
  * layouts. They are not part of the ABI, so the package accepts only a library of its own version.
- * Each call, and each batch of events, crosses into the library once. */
+ * An operation, or fetching a whole batch of events, takes only one foreign function call. */
 #pragma once
 
 #include "host/background.h"
 
-/* Makes an object of the binding's language that has a copy of the bytes. */
+/* Copies the bytes into a new object of the binding's language, such as Python's `bytes`. */
 typedef void* binding_make_bytes(const void* data, ptrdiff_t bytes);
 
 struct binding_settings {
@@ -17,12 +17,14 @@ struct binding_settings {
     const ph_key* key;         /* may be NULL */
     const char* const* offers; /* the list ends with NULL */
     binding_make_bytes* make_bytes;
-    uint64_t token;                   /* identifies the binding in ph_binding_next_unattended() */
-    uint64_t messages_max, bytes_max; /* limits for each account of the inbox */
+    uint64_t token; /* identifies the binding in ph_binding_next_unattended() */
+    /* Limits on queued incoming messages. They apply separately to the two parts of the inbox:
+     * messages for handlers, and messages for receive calls. */
+    uint64_t messages_max, bytes_max;
     /* Limit on running handlers. 0: they are not counted, because the application takes only the
      * messages that it can start. */
     uint64_t handlers_max;
-    double queue_timeout; /* seconds; 0: none */
+    double queue_timeout; /* seconds that a request may wait in the queue; 0: no limit */
     uint32_t lease_ms;
     uint16_t port, mtu;
     bool wakes_for_messages;
@@ -33,28 +35,36 @@ enum { BINDING_TEXT_BYTES = 1024 };
 struct binding {
     struct connection connection; /* must be first: the binding reads `counters` at offset 0 */
     binding_make_bytes* make_bytes;
-    char* failure;                /* buffer for the cause of PH_IDENTITY; NULL once opened */
+    char* failure;                /* buffer for the text of a PH_IDENTITY error; NULL once opened */
     struct stored_list long_data; /* large messages that await ph_binding_long_data() */
-    struct stored_list taken;     /* messages from the inbox that await room in a batch */
+    /* Messages that have left the core's inbox but did not fit into a batch of events yet. */
+    struct stored_list taken;
     unsigned taken_account;
     uint32_t long_count;
 };
 
 enum binding_verb {
-    /* The target is a ph_address. The result is the ticket. */
+    /* For the next six verbs, `target` of ph_binding_call() is a ph_address. The result is a
+     * ticket: the number that identifies the call in later events. */
     VERB_REQUEST,
     VERB_STREAM,
     VERB_GATHER,
-    VERB_SEND, /* unacknowledged; gets a ticket only if the message is large */
+    VERB_SEND, /* unacknowledged; the result is 0 instead of a ticket unless the message is large */
     VERB_POST,
     VERB_SEND_AWAITED, /* acknowledged; exempt from backpressure, since its caller waits */
-    /* The target is the key of a request. */
+    /* For the next six verbs, `target` is the binding_record.key of a received request. */
     VERB_REPLY,
     VERB_FAIL,
-    VERB_RETURN,     /* see request_return(); the data are the capability */
-    VERB_REPLY_PART, /* the result is 1 if too many reply bytes wait for the caller's tenant */
-    VERB_PARTS_ROOM, /* PH_PENDING: no room for a part; RECORD_JOB follows */
-    VERB_WATCH,      /* PH_PENDING: not cancelled yet; RECORD_JOB follows a cancellation */
+    /* Gives back an unstarted request. The data are its capability's name, or empty if it was sent
+     * to the agent's id. See request_return(). */
+    VERB_RETURN,
+    /* Sends one part of a streamed reply. The result is 1 if too many reply bytes are already held
+     * for the tenant of the requesting agent. */
+    VERB_REPLY_PART,
+    /* Checks for room to send a reply part. After PH_PENDING, RECORD_JOB says when to try again. */
+    VERB_PARTS_ROOM,
+    /* Returns PH_PENDING if the request is still wanted. RECORD_JOB then reports a cancellation. */
+    VERB_WATCH,
     /* Queries to the router. The target is a ph_address, or a ph_id for VERB_TENANT. */
     VERB_PROVIDERS,
     VERB_ALL_PROVIDERS,
@@ -64,42 +74,47 @@ enum binding_verb {
     VERB_OFFER,
     VERB_WITHDRAW,
     VERB_DRAIN,
-    VERB_ALL_SENT, /* PH_PENDING: messages are still in flight; RECORD_ROOM follows */
+    /* Returns PH_PENDING while messages are in flight. RECORD_ROOM then says when to ask again. */
+    VERB_ALL_SENT,
     VERB_SERVE_ID, /* messages to the agent's id now have a handler */
     VERB_LEAVE_ID,
     VERB_BEGIN_CLOSING,
     VERB_FINISH,
-    VERB_FORGET,          /* `number` is the ticket */
-    VERB_OPENING_REFUSAL, /* the result is the last ph_error of a router, or 0 */
+    VERB_FORGET,          /* abandons the call whose ticket is in binding_call.number */
+    VERB_OPENING_REFUSAL, /* the result is the ph_error that refused the registration, or 0 */
     VERB_REGISTERS,       /* the result is the number of times the agent joined a router */
     VERB_FLUSH,
-    VERB_CLOSE,   /* ends the core, and closes the socket */
+    VERB_CLOSE,   /* stops the protocol at once, and closes the socket */
     VERB_ABANDON, /* like VERB_CLOSE, without a deregister or a state event */
     VERB_FLUSH_FEEDS,
-    /* As VERB_ALL_SENT, for the pub/sub messages sent before VERB_FLUSH_FEEDS. Result 1: a live
-     * subscriber has not confirmed them. */
+    /* Like VERB_ALL_SENT, but waits only for the pub/sub messages sent before VERB_FLUSH_FEEDS. The
+     * result is 1 if the wait has ended although a live subscriber has not acknowledged them. */
     VERB_PUBLISHED,
-    /* As VERB_DRAIN, with a handover. `number` is 1 if the application starts a request only after
-     * it has replied to the earlier ones of that conversation, and only if it is not cancelled by
-     * then. */
+    /* Like VERB_DRAIN, and also passes conversations to other providers. binding_call.number is 1
+     * if the application runs the requests of a conversation one at a time, and skips those that
+     * are cancelled before they start. */
     VERB_HAND_OVER,
-    VERB_SET_SLOTS, /* `number` is the slot count; for use without `handlers_max` */
-    VERB_PROGRESS,  /* `number` is a ticket; the result is that of request_progress() */
+    /* Sets how many requests the application can run at once, from binding_call.number. For use
+     * when binding_settings.handlers_max is 0. */
+    VERB_SET_SLOTS,
+    /* Returns request_progress() of the request whose ticket is in binding_call.number. */
+    VERB_PROGRESS,
 };
 
 enum {
     CALL_HAS_CONVERSATION = 1,
     CALL_WAITS_FOR_PROVIDER = 2,
-    /* The handler's wait in VERB_PARTS_ROOM keeps the application from taking other messages. */
+    /* With VERB_PARTS_ROOM: while the handler waits for room to send a reply part, the application
+     * takes no other messages. */
     CALL_HOLDS_UP = 4
 };
 
-/* Flags for ph_binding_events(). TAKE_MESSAGES takes messages from the inbox account FOR_HANDLERS,
- * and TAKE_MESSAGES << 1 takes them from FOR_RECEIVE. */
+/* Flags for ph_binding_events(). TAKE_MESSAGES takes the queued messages for handlers, and
+ * TAKE_MESSAGES << 1 takes those for receive calls. */
 enum { TAKE_EVENTS = 1, READ_SOCKET = 2, TAKE_MESSAGES = 4 };
 
-/* A value for `account` of ph_binding_hold(): charges FOR_HANDLERS for a message whose handler has
- * not started, without counting a running handler. */
+/* A value for `account` of ph_binding_hold(), for a message whose handler has not started yet. Like
+ * FOR_HANDLERS, except that the message does not count as a running handler. */
 enum { HOLD_QUEUED = ACCOUNTS };
 
 struct binding_call {
@@ -118,30 +133,38 @@ enum binding_kind {
     RECORD_MESSAGE,
     RECORD_ANSWER, /* result of the call with this ticket: a message or an error */
     RECORD_DONE,   /* the call with this ticket has ended without a message */
-    RECORD_PARTS,  /* call ph_binding_next_result() for this ticket */
-    RECORD_STATE, /* `flags` is the ph_state; after PH_INVALID the ticket is getaddrinfo()'s code */
+    /* A stream or gather call has new results: call ph_binding_next_result() with `ticket`. */
+    RECORD_PARTS,
+    /* The agent's state has changed to the ph_state in `flags`. If `error` is PH_INVALID, `ticket`
+     * is the error code of getaddrinfo(). */
+    RECORD_STATE,
     RECORD_CHANGED, /* the router has responded to all offer changes up to number `ticket` */
-    RECORD_NOTICE,  /* as for ph_identity.notify */
+    RECORD_NOTICE,  /* an error code and a text, like the arguments of ph_identity.notify */
     RECORD_MISSED,  /* `ticket` is the number of missed pub/sub messages */
     RECORD_JOB,
     RECORD_ROOM,
-    RECORD_UNSENT, /* at shutdown: an unsent pub/sub message or, without a name, a reply */
+    /* Reports an undelivered pub/sub message or, at shutdown, an undelivered reply. The record of a
+     * reply has no `name`. */
+    RECORD_UNSENT,
 };
 
 enum {
     RECORD_WANTS_REPLY = 1,
     RECORD_FOR_ID = 2, /* sent to the agent's id and queued for receive calls (FOR_RECEIVE) */
-    RECORD_LONG = 4,   /* `start` is the number for ph_binding_long_data() */
+    /* The data are too large for the batch. Pass the record's `start` to ph_binding_long_data(). */
+    RECORD_LONG = 4,
     RECORD_UNDELIVERED = 8,
-    RECORD_WITHDRAWN = 16, /* the handler for the agent's id was removed after the arrival */
+    /* The message was sent to the agent's id, and its handler was removed while it was queued. */
+    RECORD_WITHDRAWN = 16,
 };
 
-/* A message priority has two bits: 0 normal, 1 low, 2 high, 3 critical. They are shifted by this
- * amount in the flags of a record or a call. A call may instead carry them in its target's
+/* Position of the two-bit message priority in the flags of a record or a call. The values are 0
+ * normal, 1 low, 2 high and 3 critical. A call may instead carry these bits in its target's
  * ph_address.addressing, at PRIORITY_SHIFT. */
 enum { BINDING_PRIORITY_SHIFT = 5 };
 
-/* A batch has this head, then the bytes that its records point to, then the records. */
+/* A batch of events consists of this header, the bytes that its records point to, and an array of
+ * binding_record at byte offset `records_at`. */
 struct binding_batch {
     uint32_t records_at;
     uint32_t has_more;
@@ -150,7 +173,7 @@ struct binding_batch {
 struct binding_record {
     uint64_t ticket;
     double remaining; /* seconds until the request's caller gives up; may be INFINITY */
-    /* Byte offsets in the batch; 0: absent. */
+    /* The next four fields are byte offsets from the start of the batch; 0: absent. */
     uint32_t name;       /* the capability's name, NUL-terminated */
     uint32_t start, end; /* bounds of the data, or of an error's text */
     uint32_t extra;
@@ -163,7 +186,8 @@ struct binding_record {
 struct binding_extra {
     uint64_t missed;
     uint32_t header_bytes;
-    uint8_t code, cause; /* as in struct event_detail */
+    /* For a failed call: the last ph_error from a router or receiver, and an enum timeout_cause. */
+    uint8_t code, cause;
     char traceparent[PH_TRACEPARENT_BYTES];
     uint8_t unused[2];
 };
@@ -183,16 +207,18 @@ static inline struct key read_key(const uint8_t* at) {
 
 /* --- binding_life.c --- */
 
-/* Checks the files, loads or creates the key, and replaces a nil id. `libraries`: empty, or as for
- * libcrypto_choose(). Returns 1 if there is a key, 0 if not, or -1 with the cause in `text`. */
+/* Checks the key and secret files, and loads or creates the key. A nil `*id` becomes the key file's
+ * id or a random one. `libraries` lists file names of libcrypto, separated by colons; empty: the
+ * usual names. Returns 1 if there is a key, 0 if not, or -1 with the cause in `text`. */
 int ph_binding_identify(const char* libraries,
                         const char* key_file,
                         const char* secret_file,
                         ph_id* id,
                         ph_key* key,
                         char text[BINDING_TEXT_BYTES]);
-/* Creates a binding and starts its registration. Stores it in `*made`, so that no exception in the
- * caller can lose it. If `*made` stays NULL, `text` or else errno has the cause. */
+/* Creates a binding and starts its registration. The binding is stored in `*made`, not returned, so
+ * that an exception in the calling language cannot leak it. If `*made` stays NULL, the cause is in
+ * `text`, or in errno if no text was written. */
 void ph_binding_open(const struct binding_settings* settings,
                      struct binding** made,
                      char text[BINDING_TEXT_BYTES]);
@@ -213,19 +239,19 @@ uint64_t ph_binding_conversation(const ph_id* secret, const char* name, size_t b
 
 /* --- binding_calls.c --- */
 
-/* Returns the verb's result, or minus a ph_error. PH_PENDING and PH_RATE_LIMITED: there is no room
- * for the message, and RECORD_ROOM follows. */
+/* Performs the operation `call->verb`. Returns its result, or a negated ph_error. For a send,
+ * PH_PENDING and PH_RATE_LIMITED mean that there is no room yet; RECORD_ROOM says when to retry. */
 int64_t ph_binding_call(struct binding* binding,
                         const struct binding_call* call,
                         const void* target,
                         const void* data);
-/* Fast path of VERB_SEND, for messages without options that need no ticket. Returns 1 if the
- * message was accepted, or 2 if it was accepted and counters.held is 1. Returns 0 if the caller
- * must use ph_binding_call() instead. */
+/* Fast path of VERB_SEND, for small messages without options. Returns 1 if the message was
+ * accepted, or 2 if in addition delayed output or events await the application (counters.held is
+ * 1). Returns 0 if the caller must use ph_binding_call() instead. */
 int ph_binding_send(struct binding* binding, const ph_address* to, const void* data, int bytes);
-/* Keeps a message charged to its sender's quota after the application has finished the message's
- * batch. A negative `bytes` releases the charge. In the account FOR_HANDLERS the message also
- * counts as a running handler. */
+/* Keeps a received message charged to its sender's inbox quota after the application has finished
+ * the batch of events that contained it. A negative `bytes` releases the charge. If `account` is
+ * FOR_HANDLERS, the message also counts as a running handler. */
 void ph_binding_hold(struct binding* binding, const uint8_t* key_bytes, int account, int bytes);
 int ph_binding_is_cancelled(struct binding* binding, const uint8_t* key);
 

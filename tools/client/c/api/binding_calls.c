@@ -57,8 +57,8 @@ static int64_t send_message(struct connection* connection,
     return error != PH_OK ? result_of(error) : (int64_t)message.ticket;
 }
 
-/* Returns the job of the request with this key, or NULL if it has been replied to, its caller has
- * stopped waiting, or the core has ended. */
+/* Returns the provider's record (job) of the received request with this key. Returns NULL if the
+ * request has been replied to, its caller has stopped waiting, or the core has ended. */
 static struct job* wanted_job(ph_core* core, const uint8_t* key_bytes, uint64_t now) {
     const struct key key = read_key(key_bytes);
     struct job* const job = job_find(core, &key.from, key.conversation, key.number);
@@ -134,7 +134,7 @@ static int64_t change(ph_core* core, const struct arguments* given) {
     return error != PH_OK ? result_of(error) : (int64_t)core->offers.changes.made;
 }
 
-/* Handles the verbs that also flush all delayed output. */
+/* Handles the verbs for flushing, closing and agent state. Most also send all delayed output. */
 static int64_t control(struct connection* connection, const struct arguments* given) {
     ph_core* const core = connection->core;
     if (given->verb == VERB_ALL_SENT) {
@@ -207,7 +207,8 @@ static int64_t obey(struct connection* connection, struct arguments* given) {
     return result;
 }
 
-/* Parses NUL-terminated names and values into an array to free(). NULL: out of memory. */
+/* Parses NUL-terminated header names and values into an array that the caller must free(). Returns
+ * NULL if memory runs out. */
 static ph_header* read_headers(const char* texts) {
     size_t count = 0;
     for (const char* at = texts; *at != 0; ++count) {

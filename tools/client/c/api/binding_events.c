@@ -2,7 +2,7 @@
 /* The events of the core, as batches of records for a binding. */
 #include <math.h>
 #include <stdlib.h>
-#ifndef __wasm__ /* in WebAssembly, JavaScript resolves host names and keeps the errors */
+#ifndef __wasm__ /* in WebAssembly, JavaScript resolves host names and stores lookup errors */
 #include <netdb.h>
 #endif
 
@@ -10,9 +10,11 @@
 
 enum {
     RECORDS_MAX = 128,
-    SHORT_BYTES_MAX = 4096,                           /* longer data are not copied into a batch */
-    BATCH_BYTES = 16 << 10,                           /* a batch of this size is full */
-    RECORD_BYTES_MAX = SHORT_BYTES_MAX + 65536 + 512, /* including name and headers */
+    /* Longer message data are not copied into a batch, but fetched with ph_binding_long_data(). */
+    SHORT_BYTES_MAX = 4096,
+    BATCH_BYTES = 16 << 10, /* no record is added once a batch has this many bytes */
+    /* Upper bound on the bytes that one record adds to a batch, including name and headers. */
+    RECORD_BYTES_MAX = SHORT_BYTES_MAX + 65536 + 512,
 };
 
 struct event_batch {
@@ -179,7 +181,8 @@ static void add_arrival(struct event_batch* batch, ph_message* message) {
     ph_core* const core = batch->binding->connection.core;
     const struct block* const block = block_of(message);
     struct job* job = block->job;
-    if (ph_wants_reply(message) && job == NULL) { /* request from a basic client */
+    /* Requests from basic clients, which lack the protocol's extensions, have no job yet. */
+    if (ph_wants_reply(message) && job == NULL) {
         job = job_add(core, path_get(core, &message->from), message, NEVER);
         count_basic_start(core, block, job, batch->now);
     }
@@ -202,11 +205,11 @@ static void add_arrival(struct event_batch* batch, ph_message* message) {
     add_message(batch, record, message);
 }
 
-/* A batch is too large for the stack of a thread. The process keeps one for reuse. */
+/* One unused batch that the process keeps for reuse, since a batch is too large for the stack. */
 static struct event_batch* _Atomic spare;
 
-/* Starts a batch and takes the connection's lock, until end_batch(). NULL: no memory, or this is
- * the child of a fork. */
+/* Starts a batch of events and takes the connection's lock, which end_batch() releases. Returns
+ * NULL if memory runs out, or in the child of a fork. */
 static struct event_batch* begin_batch(struct binding* binding) {
     if (binding->connection.transport.forked) {
         return NULL;
@@ -233,9 +236,10 @@ static void* end_batch(struct event_batch* batch, bool has_more) {
     return made;
 }
 
-/* Returns how many messages to take for one batch. A request in a batch can no longer move to
- * another provider, so a thread pool gets only as many as it can start. Only a queue that empties
- * quickly needs the throughput of larger batches. */
+/* Returns how many messages to pass to the application in one batch. A request that was passed on
+ * can no longer move to another provider, so a thread pool gets only as many as it can start. The
+ * exception is a queue that empties quickly (`moves_fast`), which needs the throughput of full
+ * batches. */
 static size_t messages_max(const ph_core* core) {
     const size_t threads = core->slots.count, running = core->quotas.sums.held[HANDLERS];
     if (threads <= 1 || core->backlog.jobs == 0 || core->backlog.moves_fast || core->closing) {
@@ -307,13 +311,14 @@ void* ph_binding_next_result(struct binding* binding, uint64_t ticket) {
     }
     if (core->out.used != output || core->arrivals.ack_at != ack_at ||
         !list_is_empty(&core->arrivals.urgent)) {
-        connection_flush(connection, now); /* sends the ACK that lets the provider continue */
+        /* Taking a reply part has made an ACK due, which lets the provider send more parts. */
+        connection_flush(connection, now);
     }
     return end_batch(batch, false);
 }
 
-/* Removes the large message with this number from binding->long_data; NULL if absent. Several
- * threads may hold RECORD_LONG records, so they can ask in any order. */
+/* Removes and returns the large message with this number from binding->long_data; NULL if absent.
+ * The list is searched because several threads may fetch their messages in any order. */
 static ph_message* take_long(struct binding* binding, uint64_t number) {
     struct stored_list* const list = &binding->long_data;
     struct stored *before = NULL, *at = list->first;

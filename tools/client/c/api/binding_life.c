@@ -9,7 +9,8 @@
 #include "host/credentials.h"
 #include "host/libcrypto.h"
 
-/* Limit on messages in flight whose delivery result no call is waiting for; see has_room_for(). */
+/* Limit on acknowledged messages in flight whose result no call is waiting for (VERB_POST). At the
+ * limit, has_room_for() applies backpressure. */
 enum { POSTS_MAX = 100000 };
 
 static void keep_text(void* text, ph_error what, const char* cause) {
@@ -91,7 +92,8 @@ void ph_binding_open(const struct binding_settings* settings,
 struct binding* ph_binding_delete(struct binding* binding) {
     static struct binding deleted = {.connection.transport.forked = true};
     if (binding->connection.transport.forked) {
-        return binding; /* another thread may have been changing it during fork(), so do not free */
+        /* Do not free the binding: another thread may have been changing it during fork(). */
+        return binding;
     }
     deleted.make_bytes = binding->make_bytes;
     process_buffers_hold();

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* A core with sockets, for an application that has its own event loop. The application waits on one
- * descriptor: the poller's, or the only socket if SYSTEM_HAS_POLLER_FD is false. */
+/* ph_sockets: the protocol core with its sockets, for an application that has its own event loop.
+ * The application waits on one descriptor: the poller's (such as epoll), or the only socket if
+ * SYSTEM_HAS_POLLER_FD is false. */
 #include <errno.h>
 #include <stdlib.h>
 
@@ -48,9 +49,9 @@ void ph_sockets_read(ph_sockets* sockets) {
     }
     const uint64_t datagrams_before = transport->datagrams;
     transport_read_ready(transport, readable);
-    /* Each call reads one batch, so that a flood cannot starve the event loop. If input remains, an
-     * edge-triggered loop needs a new event. A short, successful read of the only ready UDP socket
-     * proves, without another system call, that no input remains. */
+    /* Each call reads one batch of datagrams, so that a flood cannot starve the event loop. If
+     * input remains, an edge-triggered loop needs a new event. The system call that checks for more
+     * input is skipped after a short, non-empty read of the only ready UDP socket. */
     const bool is_empty = transport->drained && transport->datagrams != datagrams_before &&
                           transport->gates == NULL && readable == 1U << transport->joined;
     if (SYSTEM_HAS_POLLER_FD && !is_empty && poller_wait(&transport->poller, NULL) != 0) {

@@ -115,7 +115,7 @@ bool offer_from_text(struct offer* offer, const char* text) {
     const size_t length = strcspn(text, "@*");
     const char* rest = text + length;
     *offer = (struct offer){.priority = 50, .weight = 100};
-    /* NAME*5 is a name with a weight, not a pattern. */
+    /* In NAME*5, the '*' introduces a weight; it is not a wildcard. */
     if (is_name(text, length) &&
         (*rest != '*' || (rest[1] != 0 && rest[1 + strspn(rest + 1, "0123456789")] == 0))) {
         offer->id = capability_id(text, length);

@@ -8,8 +8,8 @@ ph_id router_id(void) {
     return id;
 }
 
-/* Maps the 4-bit priority level on the wire to the ph_message_priority with which routers shed
- * it. */
+/* Maps the 4-bit priority on the wire to one of the four ph_message_priority values, grouped as
+ * routers group them when they drop frames under overload. */
 static const uint8_t kPriorityByLevel[16] = {1, 1, 5, 5, 5, 5, 8, 8, 8, 10, 10, 10, 10, 10, 10, 10};
 
 bool frame_read(struct frame* frame, const uint8_t* datagram, size_t bytes) {

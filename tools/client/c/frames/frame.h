@@ -5,7 +5,8 @@
 
 #include <string.h>
 
-#define PH_NO_INTERRUPTS /* the library defines both variants of ph_open() */
+/* Keeps posthaste.h from renaming ph_open() to ph_open_interruptible(): the library has both. */
+#define PH_NO_INTERRUPTS
 #include <posthaste.h>
 
 #define MS UINT64_C(1000)
@@ -14,13 +15,13 @@
 enum {
     HEADER = 64,
     MESSAGE_MAX = 10 << 20,
-    DATAGRAM_SMALL = 1232, /* fits any IPv6 network */
-    DATAGRAM_MIN = 548,    /* fits any IPv4 network */
+    DATAGRAM_SMALL = 1232, /* UDP payload bytes that fit any IPv6 network */
+    DATAGRAM_MIN = 548,    /* UDP payload bytes that fit any IPv4 network */
     MTU_MIN = 1280,
     MTU_MAX = 9216,
     FIRST_FRAGMENTS = 32, /* fragments that may be sent before the first ACK */
-    /* How far a sender may go beyond the first missing fragment. A bitmap of that many fits an
-     * ACK. */
+    /* How many fragments a sender may run ahead of the first one that the receiver lacks. A bitmap
+     * with that many bits fits into an ACK. */
     FRAGMENTS_AHEAD = 8000,
     HEADERS_MAX = 16384,
 };
@@ -33,13 +34,14 @@ enum { TYPE_STATS_REPORT = 29 };
 
 enum { TO_AGENT, TO_ANY, TO_PUBSUB, TO_NOWHERE };
 
-enum { WAITS = 0x40 }; /* addressing bit that ph_wait_for() sets; never on the wire */
+/* Bit of ph_address.addressing, set by ph_wait_for(): wait for a provider. Never on the wire. */
+enum { WAITS = 0x40 };
 
 /* The addressing bits that ph_with_priority() sets; never on the wire. */
 enum { PRIORITY_SHIFT = 2, PRIORITY_BITS = 3 << PRIORITY_SHIFT };
 
-/* TO_PROVIDER is the addressing of a batch for a capability. TLV_LEAD marks the lead message, which
- * selects the provider for the batches that follow it. */
+/* For batches of messages to a capability. The first message is sent alone with TLV_LEAD, and the
+ * router selects its provider. The batches then go to that provider with addressing TO_PROVIDER. */
 enum { TO_PROVIDER = 0x80, TLV_LEAD = 60 };
 
 enum { WANT_ERROR = 1, TRACE = 2, FRAGMENT = 16, PACKED = 32, ACKNOWLEDGE = 64, REPORT = 128 };
@@ -48,25 +50,38 @@ enum { EXTENDED = 256, REPEATED = 512, PROBE = 1024, HEADERS = 2048, PART = 3276
 
 enum { ATTEMPT_SHIFT = 12, ATTEMPT_MAX = 7, ATTEMPT_BITS = ATTEMPT_MAX << ATTEMPT_SHIFT };
 
-enum { OFFERS_SHARING = 512, ACCEPTS_PADDING = 2048 }; /* flags of a register or heartbeat */
+/* Flags of a register, heartbeat or stats report. OFFERS_SHARING: the agent supports several frames
+ * in one datagram. ACCEPTS_PADDING: the router may pad datagrams beyond the usual limit. */
+enum { OFFERS_SHARING = 512, ACCEPTS_PADDING = 2048 };
 
-enum { ACCEPTS_TRACED_BATCHES = 16384 }; /* a flag of an ACK frame */
+/* Flag of an ACK frame: its sender accepts message batches that carry a trace context. */
+enum { ACCEPTS_TRACED_BATCHES = 16384 };
 
 /* Values of frame->marks: the low four bits of header byte 6, beside the priority. */
 enum {
-    FOLLOWS = 1,           /* the frame follows a policy's redirect */
-    RESPONDS_TO_OFFER = 2, /* in an `ack` frame: the router understands these bits */
-    FREE_SLOT = 2, /* reply: the provider has a free slot; request: the caller expects one */
-    SHARED = 4,    /* the frame begins a shared datagram */
+    FOLLOWS = 1, /* the sender obeys a redirect that a router's policy has issued */
+    /* In a router's `ack` frame: the response to OFFERS_SHARING. It shows that the router
+     * understands the bits of frame->marks. */
+    RESPONDS_TO_OFFER = 2,
+    /* In a reply: the provider could start another request at once. In a request: the caller
+     * expects the provider to start it at once. */
+    FREE_SLOT = 2,
+    SHARED = 4, /* the frame is the first in a datagram that may have more frames or padding */
     /* In a request: the caller retransmits the request if the reply is lost. In a reply: the
      * provider retains the reply for that case. */
     ASKS_AGAIN = 8,
 };
 
-/* Flags of a router's errors and query replies. */
+/* Flags of a router's errors and query replies.
+ * UNREACHABLE: the destination is registered, but cannot be reached at present.
+ * UNSETTLED: the router's tables may not have converged yet.
+ * ID_TAKEN: another sender has registered the id.
+ * FINAL: a policy or an access rule has refused the message. */
 enum { UNREACHABLE = 512, UNSETTLED = 1024, ID_TAKEN = 2048, FINAL = 32768 };
 
-enum { COMPLETE = 32768 }; /* in an UNSETTLED query response: the list is complete anyway */
+/* Flag of a query reply: the provider list is complete, although the flag UNSETTLED says that the
+ * router's tables may not have converged. */
+enum { COMPLETE = 32768 };
 
 /* Error codes that have no name in posthaste.h. */
 #define MALFORMED ((ph_error)6)
@@ -84,43 +99,61 @@ static inline ph_error error_from_wire(uint8_t code) {
 /* The state of a message in an ACK entry; see "End-to-end ACKs" in routing/agent-protocol.md. */
 enum { TAKEN = 1, HELD, PARTIAL, REFUSED, NOT_SEEN, READY, RETURNED };
 
-/* The message id field of an ACK frame reports the provider's queue. It holds one of these values,
- * or the id of the oldest request that is queued there for the ACK's recipient. */
+/* The message id field of an ACK frame reports the provider's queue. It holds the id of the oldest
+ * queued request from the ACK's recipient, NONE_QUEUED if there is none, or QUEUE_NOT_TOLD if the
+ * ACK says nothing about the queue. */
 enum { QUEUE_NOT_TOLD, NONE_QUEUED };
 
-enum { IS_DRAINING = 512, HANDS_OVER = 4096 }; /* flags of an ACK frame */
+/* Flags of an ACK frame. IS_DRAINING: the provider is draining. HANDS_OVER: it passes its
+ * conversations to other providers. */
+enum { IS_DRAINING = 512, HANDS_OVER = 4096 };
 
-enum { ACK_ENTRY_BYTES = 22, RUN_BYTES = 8, DELAY_UNIT = 10 /* microseconds */ };
+/* An entry of an ACK frame has ACK_ENTRY_BYTES, and then details. For an accepted ordered message,
+ * the details are RUN_BYTES long: the sequence id and the next sequence number. The entry's ACK
+ * delay is in units of DELAY_UNIT microseconds. */
+enum { ACK_ENTRY_BYTES = 22, RUN_BYTES = 8, DELAY_UNIT = 10 };
 
-/* A probe's payload of PROBE_BYTES consists of the byte ASK or CANCEL and a message id. */
+/* A probe with a payload of PROBE_BYTES asks a receiver about an earlier message, or cancels it.
+ * The payload is the byte ASK or CANCEL, then that message's id. */
 enum { ASK = 1, CANCEL, PROBE_BYTES = 9 };
 
-enum { CLOSING_PING = 1 }; /* the conversation id of a closing ping; other pings have 0 */
+/* Conversation id of the ping that a draining provider sends to its recent callers before it
+ * deregisters. Other pings have 0. */
+enum { CLOSING_PING = 1 };
 
-enum { ALL_STATES = 1, ONLY_UNAVAILABLE = 4, POSSIBLE_CHOICES = 16 }; /* flags of a query */
+/* Flags of a query for providers. ALL_STATES includes the unavailable ones. POSSIBLE_CHOICES lists
+ * only those that the sticky strategy may have chosen for the conversation. */
+enum { ALL_STATES = 1, ONLY_UNAVAILABLE = 4, POSSIBLE_CHOICES = 16 };
 
-/* Performatives (FIPA00069). */
+/* Performatives: the kind of a message, with the codes of the agent standard FIPA00069. */
 enum { FAILURE = 0x07, INFORM = 0x08, PROXY = 0x0e, REQUEST = 0x13 };
 
 enum { TLV_NAME = 1, TLV_FRAGMENT = 2, TLV_TRACE = 3, TLV_TAG = 4, TLV_ERROR = 5, TLV_ADDS = 42 };
 
-enum { TLV_LIMIT = 9 }; /* datagram size limit, in too-large and in the `ack` of a register */
+/* The largest UDP payload in bytes; in the error too-large, and in the `ack` frame of a
+ * register. */
+enum { TLV_LIMIT = 9 };
 
 enum { TLV_DRAINED = 58 }; /* in an `ack` frame: an operator has drained the agent */
 
-enum { TLV_REJECTED = 12, TLV_BEGIN_AGAIN, TLV_STANDING }; /* in the errors of policies */
+/* TLVs in the error for a message that a router's policy has refused. TLV_REJECTED: which records
+ * of a batch were refused. TLV_BEGIN_AGAIN: restart the fragmented message. TLV_STANDING: the age
+ * of the policies in ms. */
+enum { TLV_REJECTED = 12, TLV_BEGIN_AGAIN, TLV_STANDING };
 
-enum { TLV_RETRY = 51 }; /* retry time, in the errors rate-limited and overloaded */
+/* The wait in ms before a retry; in the errors rate-limited and overloaded. */
+enum { TLV_RETRY = 51 };
 
 enum { TLV_ORDER = 7, TLV_PART = 8, ORDER_BYTES = 12, PART_BYTES = 12, FRAGMENT_BYTES = 4 };
 
-/* Bytes of header TLVs: the longest name, a trace context, TLV_ORDER and TLV_FRAGMENT. */
+/* Maximum bytes of TLVs in a header: enough for the longest capability name, a trace context,
+ * TLV_ORDER and TLV_FRAGMENT. */
 enum { TLVS_MAX = 160 };
 
 enum { NAME_MAX_BYTES = 100, PATTERN_MAX_BYTES = 200 };
 
-/* Whether a router may accept the same frame a little later: lifetime (5), and unauthorised,
- * rate-limited, draining and overloaded (7 to 10). */
+/* Whether a router that sent this error code may accept the same frame a little later. The errors
+ * are lifetime (5), unauthorised (7), rate-limited (8), draining (9) and overloaded (10). */
 static inline bool is_transient(unsigned code) {
     return code == 5 || (code >= 7 && code <= 10);
 }
@@ -129,7 +162,7 @@ static inline bool is_reply(uint8_t performative) {
     return performative == INFORM || performative == FAILURE;
 }
 
-/* The bytes that TLVs take in a header, whose length is a multiple of 16. */
+/* Rounds the length of a header's TLVs up, since a header's length is a multiple of 16 bytes. */
 static inline size_t padded(size_t tlv_bytes) {
     return (tlv_bytes + 15) / 16 * 16;
 }
@@ -161,7 +194,7 @@ static inline unsigned addressing_in(const ph_address* to) {
     return to->addressing & ~(unsigned)PRIORITY_BITS;
 }
 
-/* The address's priority as a ph_message_priority, the scale of all message priority fields. */
+/* Returns the address's priority as a ph_message_priority value, not as its two-bit code. */
 static inline uint8_t priority_in(const ph_address* to) {
     static const uint8_t kByBits[] = {
         PH_MESSAGE_NORMAL, PH_MESSAGE_LOW, PH_MESSAGE_HIGH, PH_MESSAGE_CRITICAL};
@@ -296,7 +329,7 @@ static inline uint8_t* begin_tlv(uint8_t* at, uint8_t type, size_t length) {
     return at + 2;
 }
 
-/* Writes the TLV of a fragment; returns its end. */
+/* Writes TLV_FRAGMENT with the fragment's index and the fragment count. Returns the TLV's end. */
 static inline uint8_t* write_position(uint8_t* at, size_t index, size_t count) {
     at = begin_tlv(at, TLV_FRAGMENT, FRAGMENT_BYTES);
     return write16(write16(at, (uint16_t)index), (uint16_t)count);
@@ -350,7 +383,7 @@ static inline size_t write_trace(const struct trace* trace, uint8_t* tlvs) {
     return trace_tlv_bytes(trace);
 }
 
-/* A frame has the trace flag if its context is sampled. */
+/* Returns the frame flag TRACE if the trace context has the W3C flag "sampled", or else 0. */
 static inline uint16_t trace_flag(const struct trace* trace) {
     return trace->present && (trace->value[sizeof trace->value - 1] & 1) != 0 ? TRACE : 0;
 }
@@ -375,10 +408,12 @@ bool pattern_matches(const char* pattern, const char* name);
 
 /* --- headers.c --- */
 bool headers_are_valid(const ph_header* headers);
-/* The bytes that the headers add to a payload, including their 2-byte length; 0 without headers. */
+/* The bytes that application headers add to a payload, including the 2-byte field for their total
+ * length; 0 without headers. */
 size_t headers_bytes(const ph_header* headers);
 void write_headers(const ph_header* headers, uint8_t* to);
-/* Shortens the message's data by the headers at its end. Returns false if they are malformed. */
+/* Removes the application headers from the end of the message's data, and stores their length in
+ * `header_bytes`. Returns false if they are malformed. */
 bool split_headers(ph_message* message, size_t* header_bytes);
 
 /* --- errors.c --- */

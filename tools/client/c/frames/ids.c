@@ -21,7 +21,7 @@ static uint32_t rotate_left(uint32_t word, unsigned bits) {
 /* FIPS 180-4, section 6.1.3. */
 static void sha1_block(uint32_t hash[SHA1_WORDS], const uint8_t* block) {
     uint32_t w[16], a = hash[0], b = hash[1], c = hash[2], d = hash[3], e = hash[4];
-#pragma GCC unroll 80 /* ph_to() may be called for each message */
+#pragma GCC unroll 80 /* for speed: ph_to() hashes a name, and may be called for each message */
     for (size_t t = 0; t < SHA1_ROUNDS; ++t) {
         w[t % 16] =
             t < 16

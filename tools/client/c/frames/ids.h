@@ -10,7 +10,7 @@ static inline bool is_nil_id(const ph_id* id) {
     return same_id(id, &(ph_id){{0}});
 }
 
-/* A UUID of this version, made of the first 16 bytes. */
+/* Makes a UUID from the first 16 bytes by setting its version and variant bits. */
 ph_id id_of_version(unsigned version, const uint8_t* bytes);
 ph_id capability_id(const char* name, size_t length);
 /* Derives a nonzero conversation id from a name. It cannot be computed without the secret. */

@@ -2,8 +2,8 @@
 /* Matches capability names against glob patterns, by the same rules as routers. */
 #include "frames/frame.h"
 
-/* Whether one pattern element (a literal, ? or [ ]) matches a character. It spans `step` to
- * `end`. */
+/* Whether one pattern element (a literal, ? or [ ]) matches a character. The element's text begins
+ * at `step` and ends at `end`. */
 static bool step_matches(const char* step, const char* end, char character) {
     if (*step != '[') {
         return *step == '?' ? character != '/' : *step == character;

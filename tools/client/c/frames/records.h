@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Iterates over the records of a batch, each of which is one message. */
+/* Iterates over the records of a batch: a frame whose payload holds several messages, one in each
+ * record. */
 #pragma once
 
 #include "frames/frame.h"
 
-/* Set in a record's length if the record has its own performative and ids, as all records of a
- * batch for a capability do. */
+/* Bit in a record's length field: the record has its own performative, conversation id and message
+ * id. All records of a batch to a capability have it. */
 enum { OWN_IDS = 0x8000 };
 
 /* The bytes before the data of an OWN_IDS record: its length, performative and ids. */
 enum { RECORD_HEAD = 19 };
 
-/* One message of a batch, or the only message of an unbatched delivery. */
+/* One message of a batch, or the only message of a frame that is not a batch. */
 struct record {
     uint64_t conversation, number;
     const uint8_t* data;
@@ -21,12 +22,12 @@ struct record {
 
 /* An iterator over the records that next_record() has not returned yet. */
 struct records {
-    struct record next; /* if `batched`, next.data points to the record's head */
+    struct record next; /* if `batched`, next.data points to the record's length field */
     unsigned count;
     bool batched;
 };
 
-/* The length in bytes of the record at `head`, including its head. */
+/* The total length in bytes of the record that begins at `head`, including its length field. */
 static inline size_t record_length(const uint8_t* head) {
     return (read16(head) & (OWN_IDS - 1U)) + ((read16(head) & OWN_IDS) != 0 ? RECORD_HEAD : 2U);
 }

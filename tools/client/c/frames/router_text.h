@@ -25,20 +25,21 @@ static inline size_t text_digits(const char* text) {
     return count;
 }
 
-/* The length of HOST or [IPv6] at the start. */
+/* The length of the HOST or [IPv6] with which `text` begins. */
 static inline size_t router_host_bytes(const char* text) {
     const size_t bytes = strcspn(text, *text == '[' ? "]@/?#&;=, " : ":@/?#&;=, ");
     return text[bytes] == ']' ? bytes + 1 : bytes;
 }
 
-/* The length of HOST or [IPv6] at the start, with its :PORT if it has one. */
+/* The length of the HOST or [IPv6] with which `text` begins, including its :PORT if it has one. */
 static inline size_t router_endpoint_bytes(const char* text) {
     const size_t host = router_host_bytes(text);
     const size_t digits = text[host] == ':' ? text_digits(text + host + 1) : 0;
     return digits != 0 ? host + 1 + digits : host;
 }
 
-/* Whether the next word is a gate's URL, HOST:PORT, [IPv6] or an IPv4 address. */
+/* Whether the first word of `text` is clearly a router address: a ws:// or wss:// URL, HOST:PORT,
+ * [IPv6] or an IPv4 address. */
 static inline bool router_is_next(const char* text) {
     const size_t word = strcspn(text, ", ");
     size_t at = text_digits(text), dots = 0;
@@ -56,8 +57,9 @@ static inline bool router_login_continues(const char* text) {
     return *text == '@';
 }
 
-/* The length of the first item. Commas and spaces separate items, but may also be part of a query
- * string or a password. A comma followed by a space always separates. */
+/* The length of the first address in a list of routers. Commas and spaces separate addresses, but
+ * may also be part of a query string or a password. A comma followed by a space always
+ * separates. */
 static inline size_t router_item_bytes(const char* list) {
     const size_t query = strcspn(list, "?"), fragment = strcspn(list, "#");
     size_t end = strcspn(list, ", ");
@@ -85,8 +87,9 @@ static inline size_t router_login_bytes(const char* authority) {
     return bytes;
 }
 
-/* Writes an item without login, query and fragment. If it is unclear where the login of a malformed
- * address ends, "..." replaces everything after the scheme. Returns `label`. */
+/* Copies the router address `item` to `label` without the parts that may hold secrets:
+ * USER:PASSWORD@, query and fragment. If it is unclear where the password of a malformed address
+ * ends, "..." replaces everything after the scheme. Returns `label`. */
 static inline const char* router_label(const char* item, char label[ROUTER_LABEL_BYTES]) {
     size_t scheme = strcspn(item, ":@/?#&;=, ");
     scheme = scheme <= 16 && text_begins(item + scheme, "://") ? scheme + 3 : 0;

@@ -2,7 +2,8 @@
 /* W3C trace context: a traceparent as text, and as a TLV. */
 #include "frames/frame.h"
 
-enum { FIELDS = 3 }; /* trace id, parent id, flags; in the TLV, each follows its index */
+/* The fields are trace id, parent id and flags. In the TLV, a byte with its index precedes each. */
+enum { FIELDS = 3 };
 
 enum { SAMPLED = 1 }; /* bit in the traceparent's flags */
 
@@ -23,8 +24,8 @@ bool trace_from_text(struct trace* trace, const char* text) {
     if (strspn(text, kDigits) != 2 || strncmp(text, "ff", 2) == 0) {
         return false;
     }
-    /* Later versions begin with the same fields. They are sent as version 00, with only the flag
-     * SAMPLED. */
+    /* A traceparent with a version above 00 begins with the same fields. It is sent as version 00,
+     * and all its flags except SAMPLED are cleared. */
     const bool later = strncmp(text, "00", 2) != 0;
     text += 2;
     uint8_t* at = trace->value;

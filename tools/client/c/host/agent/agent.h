@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Internals of ph_agent: a core with sockets and a thread. The thread keeps the registration alive
- * while the application is busy elsewhere. Each file of this folder calls only the files listed
- * before it below. "The lock" is ph_agent.lock. Times are in microseconds of now_us(). */
+/* Internals of ph_agent: the protocol core with sockets and a thread. The thread keeps the
+ * registration alive while the application is busy elsewhere. The sections below follow the files
+ * of this folder, and each file calls only earlier ones. "The lock" is ph_agent.lock. Times are in
+ * microseconds of now_us(). */
 #pragma once
 
 #include <limits.h>
@@ -10,15 +11,21 @@
 
 enum {
     QUEUE_BYTES = 56 << 10, /* size of the send queue; its messages fill about one GSO batch */
-    FOLLOWS_US = 20,        /* a message sent this soon after the last one may be queued */
+    FOLLOWS_US = 20,        /* a message this soon after the previous one may wait for batching */
     FIRST_LINGER_US = 50,   /* longest wait in the send queue at the start of a burst */
-    LINGER_US = 200,        /* longest wait of later queued messages, and of replies */
-    ALARM_NEAR_US = 100,    /* an alarm that is set too early is postponed once it is this near */
-    GRACE_US = 1000, /* the agent's thread ignores the socket this long after a caller read it */
-    /* An application thread that reads the socket counts as stuck (perhaps in a signal handler) if
-     * it wakes this late. */
+    LINGER_US = 200,        /* longest wait in the send queue later in a burst, and of a reply */
+    /* If the timer that wakes the agent's thread is set earlier than needed, it is postponed only
+     * when it would fire within this time. */
+    ALARM_NEAR_US = 100,
+    /* After an application thread has read the socket, the agent's thread ignores the socket for
+     * this long, because the application will probably read again. */
+    GRACE_US = 1000,
+    /* If an application thread that reads the socket is this late in waking up, it counts as stuck
+     * (perhaps in a signal handler), and the agent's thread takes over. */
     READER_LATE_US = 50000,
-    SPIN_US = 60, /* longest busy-wait of a caller; only if its previous wait was shorter */
+    /* Longest busy-wait of an application thread before it sleeps. It busy-waits only if the
+     * previous wait was shorter than this. */
+    SPIN_US = 60,
 };
 
 enum topic {
@@ -38,11 +45,11 @@ struct waiter {
     uint64_t ticket;
     uint64_t deadline;
     bool ignores_signals;
-    /* The core has work pending. waiter_sleep() runs that work after this thread has taken over the
-     * socket, if it can, so that the agent's thread does not interfere. */
+    /* The core has work pending, such as sending the request. waiter_sleep() first lets this thread
+     * take over the socket if it can, so that the response does not wake the agent's thread. */
     bool has_work;
     bool listed;  /* in agent->waiters: not woken yet */
-    bool sleeps;  /* sleeps on `woken`, which is open only then */
+    bool sleeps;  /* the thread waits on the semaphore `woken`, which is initialised only then */
     bool counted; /* included in polling.sleepers */
     struct semaphore woken;
     ph_error error; /* result of the call with `ticket` */
@@ -50,12 +57,14 @@ struct waiter {
     struct event_detail detail;
 };
 
-/* Messages that have not been passed to the core yet; guarded by `queue_lock`. The queue lets
- * ph_send() mostly avoid the lock that the agent's thread needs for each datagram. */
+/* Messages of ph_send() that have not been passed to the core yet; guarded by `queue_lock`.
+ * Appending here avoids ph_agent.lock, which the agent's thread needs for each datagram. */
 struct send_queue {
     ph_address to;
     ph_flags flags;
-    uint64_t called_at; /* when the last send that found the queue empty or full returned */
+    /* When the last ph_send() returned, not counting calls that only appended to a non-empty
+     * queue. */
+    uint64_t called_at;
     size_t used;
     uint8_t* bytes; /* each message as a uint32_t length and data; NULL until first used */
 };
@@ -64,14 +73,14 @@ struct send_queue {
 struct polling {
     uint64_t due_at;       /* when agent_work_without_alarm() must next run */
     uint64_t flush_at;     /* when the agent's thread flushes the send queue, or NEVER */
-    bool callers_read;     /* the agent's thread leaves the message socket to callers */
-    uint64_t grace_until;  /* when callers_read ends, unless a caller reads again */
-    struct waiter* reader; /* the caller that is watching the socket, or NULL */
+    bool callers_read;     /* only application threads read the socket, not the agent's thread */
+    uint64_t grace_until;  /* when callers_read ends, unless the application reads again */
+    struct waiter* reader; /* the application thread that is watching the socket, or NULL */
     bool reader_sleeps;
-    uint64_t reader_until;  /* when the reader wakes by itself */
-    uint64_t last_wait;     /* duration of the previous reader's wait */
-    uint64_t spin, spin_at; /* longest busy-wait, and the earliest start of the next busy-wait */
-    unsigned sleepers;      /* callers that sleep on a semaphore instead of reading */
+    uint64_t reader_until;  /* when the poll of `reader` times out */
+    uint64_t last_wait;     /* how long the previous `reader` waited */
+    uint64_t spin, spin_at; /* limit on a busy-wait's duration; earliest start of the next one */
+    unsigned sleepers;      /* application threads that wait on a semaphore instead of reading */
     bool call_was_fast;     /* the last wait for a reply was under kSlowCall; initially false */
 };
 
@@ -96,7 +105,8 @@ struct notifier {
     pthread_cond_t changed;
     pthread_t thread;
     bool has_thread, in_callback, stopping;
-    /* A final state is published only after the application has been given its reason. */
+    /* A final state (PH_REFUSED or later) is held back in `deferred_state` until `notify` has
+     * delivered the pending notices, which give the reason for that state. */
     bool has_deferred_state;
     ph_event deferred_state;
 };
@@ -105,18 +115,19 @@ struct ph_agent {
     ph_core* core; /* owned by `transport` */
     struct transport transport;
     bool interruptible;
-    struct wakeup ready;  /* readable while messages wait; closed until ph_fd() */
+    struct wakeup ready;  /* for ph_fd(): readable while messages wait; opened on first use */
     atomic_bool is_ready; /* messages are queued; valid even while `ready` is closed */
     pthread_t thread;
 
     pthread_mutex_t queue_lock; /* taken before `lock` */
     struct send_queue queue;
     pthread_mutex_t lock; /* guards the core and the members below, except `taken` */
-    /* Senders must check for room: too much is in flight, or the socket or a feed is full. */
+    /* Senders must check for room: too many bytes are unacknowledged, or the socket buffer or a
+     * pub/sub send window is full. */
     atomic_bool full;
     atomic_bool ended;
     atomic_bool polled;       /* the application has called ph_fd() */
-    atomic_bool ending;       /* only replies are still sent; set under `queue_lock` too */
+    atomic_bool ending;       /* shutting down: only replies may be sent; set under both locks */
     atomic_bool holds_back;   /* output may be delayed, in the send queue or in batches */
     bool has_taken;           /* there are messages in `taken` */
     pthread_mutex_t taking;   /* guards `taken`, so that receivers seldom need `lock` */
@@ -163,20 +174,22 @@ unsigned signal_handlers(uint64_t now);
 bool signal_interrupts(unsigned handlers_before);
 
 /* --- alarm.c: with the lock --- */
-/* Sets the alarm and the socket events that wake the agent's thread. An alarm that is too early
- * does no harm, so it is postponed only if it would fire before the time `horizon`. */
+/* Sets the timer (alarm) and the socket events that wake the agent's thread. An alarm that is
+ * earlier than needed only causes a spurious wakeup, so it is postponed only if it would fire
+ * before the time `horizon`. */
 void alarm_set(ph_agent* agent, uint64_t horizon);
 /* Ensures that agent_work() runs no later than `at`. */
 void wake_at(ph_agent* agent, uint64_t at);
-/* Ends the grace period: the agent's thread watches the socket for messages again, unless a caller
- * does. */
+/* Makes the agent's thread watch the socket again at once, unless an application thread is reading
+ * it now. */
 void end_grace(ph_agent* agent);
 
 static inline void alarm_update(ph_agent* agent, uint64_t now) {
     alarm_set(agent, now + ALARM_NEAR_US);
 }
 
-/* Whether the socket may stay unwatched after a call, since no thread needs a datagram at once. */
+/* Whether the agent's thread may leave the socket unwatched for a grace period after a call. It may
+ * not if another thread waits for a datagram, or if the application uses ph_fd(). */
 static inline bool allows_grace(const ph_agent* agent) {
     return agent->polling.sleepers == 0 && agent->ready.fd < 0;
 }
@@ -186,7 +199,8 @@ void waiter_add(ph_agent* agent, struct waiter* waiter);
 /* Called once for each added waiter, whether or not it was woken. */
 void waiter_remove(struct waiter* waiter);
 void waiters_wake(ph_agent* agent, enum topic topic);
-/* Wakes the waiters for this reply or change of offers. Takes ownership of the event's message. */
+/* Wakes the threads that wait for this event: a reply, or the router's response to a change of
+ * offers. Takes ownership of the event's message. */
 void waiters_pass_reply(ph_agent* agent, const ph_event* event, const struct event_detail* detail);
 /* Wakes the waiters whose deadline has passed. Returns when to call it again. */
 uint64_t waiters_due(ph_agent* agent, uint64_t now);
@@ -194,7 +208,8 @@ uint64_t waiters_due(ph_agent* agent, uint64_t now);
 /* --- work.c: with the lock --- */
 /* Queues the agent's state for the function of ph_on_state(). */
 void observer_queue_state(ph_agent* agent);
-/* Publishes the state that was waiting for the notifier, if any. */
+/* Makes notifier.deferred_state the agent's state, if a state change was held back until the
+ * pending ph_identity.notify calls were done. */
 void agent_publish_deferred_state(ph_agent* agent);
 /* Tells the threads that wait, and ph_fd(), whether there are messages. */
 void agent_note_messages(ph_agent* agent);
@@ -205,17 +220,19 @@ void agent_work_without_alarm(ph_agent* agent, uint64_t now);
 void agent_work(ph_agent* agent, uint64_t now);
 /* Asks receivers to ACK at once, because the application is waiting for all ACKs. */
 void hurry_acks(ph_agent* agent);
-/* Reads the socket for a non-blocking call, unless another thread needs the datagrams. Returns the
- * current time. agent_work() must follow. */
+/* Reads the socket for a non-blocking call, unless another thread waits for datagrams or the
+ * application uses ph_fd(). Returns the current time. agent_work() must follow. */
 uint64_t agent_read(ph_agent* agent);
 
 /* --- notifier.c --- */
 /* Returns a copy of `identity` whose notify callback is routed through the notifier. `identity` may
  * be NULL. */
 ph_identity notifier_open(ph_agent* agent, const ph_identity* identity);
-/* Delivers all pending notices. Called with the lock, which it releases during each callback. */
+/* Calls ph_identity.notify for all queued notices. Called with the lock, which it releases during
+ * each callback. */
 void notifier_flush(ph_agent* agent);
-/* Flushes, and joins the thread. Called without the lock, once no thread uses the core. */
+/* Delivers the queued notices, and joins the notifier's thread. Called without the lock, once no
+ * thread uses the core. */
 void notifier_close(ph_agent* agent);
 
 /* --- send_queue.c: without the lock --- */
@@ -224,7 +241,7 @@ ph_error queue_send(
     ph_agent* agent, const ph_address* to, const void* data, size_t bytes, ph_flags flags);
 /* Gives the queued messages to the core. The caller holds `queue_lock`. */
 ph_error queue_flush_locked(ph_agent* agent);
-/* Flushes the send queue. Call it before sending by another path, to keep messages in order. */
+/* Flushes the send queue. Call it before any send that bypasses the queue, to keep the order. */
 void queue_flush(ph_agent* agent);
 /* Sends the send queue and all partial batches. Call it when the application is about to wait,
  * since no further message will join them. */
@@ -237,10 +254,11 @@ void send_held_back(ph_agent* agent);
 bool read_until_woken(struct waiter* waiter);
 
 /* --- waiting.c: with the lock --- */
-/* Gives up the lock until the waiter is woken, and removes it. False: a signal came first. */
+/* Releases the lock until the waiter is woken, then removes the waiter from the agent's list.
+ * Returns false if a signal interrupted the wait. */
 bool waiter_sleep(struct waiter* waiter);
-/* Adds a waiter and lets it sleep. PH_OK: woken; recheck whether the wait is over. PH_NO_ANSWER:
- * the deadline has passed. Or PH_INTERRUPTED. */
+/* Sleeps until an event of this topic. Returns PH_OK if woken (the caller must recheck its
+ * condition), PH_NO_ANSWER if the deadline had already passed, or PH_INTERRUPTED after a signal. */
 ph_error await(ph_agent* agent, enum topic topic, uint64_t deadline);
 ph_error await_despite_signals(ph_agent* agent, enum topic topic, uint64_t deadline);
 /* Waits while too much is in flight to the destination. Returns like await(). */

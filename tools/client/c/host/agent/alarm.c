@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Which thread watches the socket and the time: the agent's thread, or a thread of the application.
+/* Decides which thread watches the socket and the timers: the agent's or an application thread.
  *
- * A caller that waits reads the socket itself, so its datagram wakes no other thread. When the call
- * returns, the agent's thread leaves the socket alone for a grace period, because most applications
- * soon wait again. If they do not, the alarm ends that period. */
+ * An application thread that waits in a call reads the socket itself, so the awaited datagram wakes
+ * no other thread. When the call returns, the agent's thread leaves the socket alone for a grace
+ * period, because most applications soon wait again. If they do not, a timer (the alarm) wakes the
+ * agent's thread at the end of that period. */
 #include "host/agent/agent.h"
 
 void alarm_set(ph_agent* agent, uint64_t horizon) {

@@ -70,7 +70,9 @@ static void queue_notice(void* context, ph_error what, const char* text) {
     if (++notifier->queued > QUEUED_NOTICES_MAX) {
         free(take_oldest(notifier));
     }
-    if (!notifier->has_thread) { /* on failure, the notice waits for the next attempt or flush */
+    /* If the thread cannot start, the notice stays queued. The next notice retries the start, and
+     * notifier_flush() delivers the queue in any case. */
+    if (!notifier->has_thread) {
         notifier->has_thread = start_thread(&notifier->thread, run_notifier, agent) == 0;
     }
     pthread_cond_broadcast(&notifier->changed);

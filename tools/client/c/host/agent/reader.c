@@ -5,34 +5,37 @@
 
 #include "host/agent/agent.h"
 
-/* After a busy-wait in which nothing arrived, busy-waiting pauses for this multiple of its
- * length. */
+/* A busy-wait in which nothing arrived suspends busy-waiting for this many times its duration. */
 enum { SPIN_PAUSE = 16 };
 
-/* The grace period (see alarm.c) of an agent that expects only replies is this multiple of its last
- * wait, so that a loop of requests seldom has to reset the alarm. */
+/* After a request of an agent without offers, the agent's thread leaves the socket alone for this
+ * many times the request's wait, so that a loop of requests seldom has to reset its timer. */
 enum { GRACE_WAITS = 8 };
 
 static const uint64_t kSpinPauseMax = 1000 * MS;
-/* Minimum grace period of an agent that expects only replies. An alarm later than the kernel's next
- * tick is cheap to set. */
+/* Shortest time for which the agent's thread leaves the socket alone after a request, if the agent
+ * has no offers. A timer that expires after the kernel's next tick is cheap to set. */
 static const uint64_t kLongGrace = 5 * MS;
-/* A caller stops reading after this long without a datagram. */
+/* After this long without a datagram, a waiting application thread leaves the socket to the agent's
+ * thread and sleeps on a semaphore. */
 static const uint64_t kQuiet = 100 * MS;
-static const uint64_t kSlice = 20 * MS; /* interval for rechecking the signal handlers */
+/* Longest single poll of an interruptible call. Between polls, the installed signal handlers are
+ * checked again. */
+static const uint64_t kSlice = 20 * MS;
 
-/* With more waiting callers than this, slow callers yield to cut p99 latency; see begin_call(). */
+/* If more threads of the process than this wait for replies, those with slow requests call
+ * sched_yield() so that providers can run. This cuts p99 latency; see begin_call(). */
 enum { MANY_CALLERS = 32 };
 
 static const uint64_t kSlowCall = 10 * MS;
-static atomic_uint waiting_callers; /* threads of the process that read until a reply comes */
+static atomic_uint waiting_callers; /* threads of the process that poll a socket for a reply */
 
-/* State of a caller while it waits and reads the socket. */
+/* State of an application thread while it waits in a call and reads the socket. */
 struct reader {
     ph_agent* agent;
     unsigned handlers;
-    /* The thread blocks signals except while it polls. Otherwise a signal could be handled without
-     * interrupting the call. */
+    /* The thread blocks signals except while it polls. Otherwise a handler could run between two
+     * polls, unnoticed, and the waiting call would not return PH_INTERRUPTED. */
     bool masked;
     sigset_t mask; /* the application's signal mask, to restore */
     int cancel_state;
@@ -69,8 +72,9 @@ static void end_reading(struct reader* reader) {
     alarm_update(reader->agent, reader->now);
 }
 
-/* Blocks signals if all handlers interrupt calls. Returns false if there are handlers with and
- * without SA_RESTART: only a wait on the semaphore can tell those apart. */
+/* Blocks signals between polls if the process has handlers and none has SA_RESTART. Returns false
+ * if there are handlers with and without SA_RESTART. The thread must then wait on its semaphore,
+ * because a poll fails with EINTR for both kinds. */
 static bool prepare_signals(struct reader* reader) {
     reader->handlers = signal_handlers(reader->now);
     if (reader->handlers == INTERRUPTING && !reader->masked) {
@@ -128,7 +132,8 @@ static bool poll_unlocked(struct reader* reader, uint64_t time, uint64_t awake) 
     return !signalled;
 }
 
-/* Sleeps until a datagram comes or something is due, and does the work. False: a signal came. */
+/* Sleeps until a datagram arrives or a timer is due, but at most `longest` microseconds, and then
+ * runs the core. Returns false if a signal interrupted the sleep. */
 static bool sleep_and_work(struct reader* reader, uint64_t longest) {
     ph_agent* const agent = reader->agent;
     struct polling* const polling = &agent->polling;
@@ -192,7 +197,8 @@ bool read_until_woken(struct waiter* waiter) {
     }
     polling->last_wait = reader.now - waits_from;
     end_reading(&reader);
-    if (reader.masked) { /* without the lock, as a handler may run now */
+    /* Unblock signals without the lock, since a pending handler runs at once. */
+    if (reader.masked) {
         pthread_mutex_unlock(&agent->lock);
         pthread_sigmask(SIG_SETMASK, &reader.mask, NULL);
         pthread_mutex_lock(&agent->lock);

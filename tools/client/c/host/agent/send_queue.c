@@ -11,7 +11,8 @@ ph_error queue_flush_locked(ph_agent* agent) {
         return PH_OK;
     }
     pthread_mutex_lock(&agent->lock);
-    /* A thread that sends continuously reads the ACKs itself. */
+    /* A queue that is over half full means continuous sending. The sending thread then reads the
+     * ACKs from the socket itself. */
     const bool streams = queue->used > QUEUE_BYTES / 2 && ph_core_unreported(agent->core) != 0;
     const uint64_t now = streams ? agent_read(agent) : now_us();
     for (size_t at = 0; at < queue->used;) {
@@ -27,7 +28,9 @@ ph_error queue_flush_locked(ph_agent* agent) {
         at += bytes;
         assert(at <= queue->used);
     }
-    if (queue->used <= QUEUE_BYTES / 2) { /* do not delay these messages again in a batch */
+    /* If the queue was at most half full, sending is not continuous. Send the core's partial
+     * batches now, instead of delaying these messages a second time. */
+    if (queue->used <= QUEUE_BYTES / 2) {
         batches_due(agent->core, NEVER, now);
     }
     queue->used = 0;

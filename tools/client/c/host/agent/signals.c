@@ -26,7 +26,8 @@ static unsigned scan(uint64_t now) {
             continue;
         }
         const unsigned flags = (unsigned)action.sa_flags;
-        /* A handler with SA_RESETHAND leaves only its flags behind when it has run. */
+        /* A one-shot handler (SA_RESETHAND) that has run shows as SIG_DFL with its flags still set.
+         * It counts too. */
         if (action.sa_handler != SIG_IGN &&
             (action.sa_handler != SIG_DFL || (flags & SA_RESETHAND) != 0)) {
             kinds |= (flags & SA_RESTART) != 0 ? RESTARTING : INTERRUPTING;
@@ -43,7 +44,7 @@ unsigned signal_handlers(uint64_t now) {
 
 bool signal_interrupts(unsigned handlers_before) {
     const unsigned kinds = scan(now_us());
-    /* If no handler is installed now, the one that ran has removed itself, or it was one of the C
-     * library's. */
+    /* If no handler is installed now, the handler that ran has removed itself or was internal to
+     * the C library. Use the kinds of handlers from before the wait in that case. */
     return ((kinds != 0 ? kinds : handlers_before) & INTERRUPTING) != 0;
 }

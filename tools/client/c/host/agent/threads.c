@@ -7,7 +7,8 @@
 
 /* --- the agent's thread --- */
 
-/* Gives up the lock until there is work, and reads what has come. */
+/* Releases the lock until a datagram, the timer or another event wakes the agent's thread, and then
+ * reads the sockets. */
 static void sleep_and_read(ph_agent* agent) {
     struct polling* const polling = &agent->polling;
     struct poller* const poller = &agent->transport.poller;
@@ -27,7 +28,7 @@ static void sleep_and_read(ph_agent* agent) {
 }
 
 static void flush_when_free(ph_agent* agent, uint64_t now) {
-    /* Try again soon in case another thread holds the send queue now. */
+    /* Schedule a retry in case the trylock below fails. A successful flush cancels the retry. */
     agent->polling.flush_at = now + LINGER_US;
     pthread_mutex_unlock(&agent->lock);
     if (pthread_mutex_trylock(&agent->queue_lock) == 0) {

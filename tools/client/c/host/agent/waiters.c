@@ -13,8 +13,8 @@ void waiter_add(ph_agent* agent, struct waiter* waiter) {
         ++agent->core->slots.count;
         agent->core->slots.is_stalled = false;
     }
-    /* The alarm stays set after the wait ends, so a loop of calls seldom wakes the agent's
-     * thread. */
+    /* `alarm_at` is not reset when a wait ends early. The next calls usually have later deadlines,
+     * so they need not set the timer of the agent's thread again. */
     if (waiter->deadline < agent->alarm_at) {
         agent->alarm_at = waiter->deadline;
         wake_at(agent, waiter->deadline);

@@ -26,7 +26,8 @@ static void end_wait(struct waiter* waiter) {
     }
 }
 
-/* The list must not keep a pointer into the stack of a thread that pthread_cancel() has ended. */
+/* Cleanup handler for pthread_cancel(). The waiter is on the cancelled thread's stack, so it must
+ * leave agent->waiters. */
 static void cancelled(void* argument) {
     struct waiter* const waiter = argument;
     pthread_mutex_lock(&waiter->agent->lock);
@@ -67,7 +68,8 @@ bool waiter_sleep(struct waiter* waiter) {
     pthread_cleanup_pop(0);
     end_wait(waiter);
     if (waiter->topic == FOR_ROUTER && waiter->error != PH_OK && waiter->error != PH_NO_ANSWER) {
-        notifier_flush(waiter->agent); /* the reason for a refusal arrives before the error */
+        /* Pass the refusal's reason to ph_identity.notify before the call returns the error. */
+        notifier_flush(waiter->agent);
     }
     return uninterrupted;
 }

@@ -17,8 +17,8 @@ void agent_note_messages(ph_agent* agent) {
     if (is_ready == agent->is_ready) {
         return;
     }
-    /* Store before signalling: a thread that ph_fd() wakes reads the flag without the lock, and an
-     * edge-triggered loop gets no second event. */
+    /* Set `is_ready` before making ph_fd() readable. A thread that wakes reads the flag without the
+     * lock; if it saw false, an edge-triggered loop would get no second event. */
     atomic_store(&agent->is_ready, is_ready);
     if (is_ready) {
         wakeup_set(&agent->ready);
@@ -47,7 +47,7 @@ void agent_publish_deferred_state(ph_agent* agent) {
 
 static void take_state(ph_agent* agent, const ph_event* event) {
     struct notifier* const notifier = &agent->notifier;
-    agent_publish_deferred_state(agent); /* states keep their order */
+    agent_publish_deferred_state(agent); /* an earlier state that was held back goes first */
     if (event->state >= PH_REFUSED && notifier->has_thread &&
         (notifier->queued != 0 || notifier->in_callback)) {
         notifier->deferred_state = *event;
