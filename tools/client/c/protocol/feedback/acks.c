@@ -13,8 +13,9 @@ struct ack {
     size_t bytes;
 };
 
-/* Finds the delivery that an ACK from `peer` refers to, or NULL. A policy may have redirected a
- * message, so any provider can have accepted it. */
+/* Finds the delivery that an ACK from `peer` refers to, or NULL. `ids`: the conversation id and
+ * message id in the ACK. `taken`: the ACK says that `peer` has accepted the message. The ACK of a
+ * redirected message may come from any agent. */
 static struct delivery* find(ph_core* core,
                              const uint8_t* ids,
                              const struct path* peer,
@@ -68,8 +69,8 @@ bool is_current(ph_core* core, struct path* peer, uint32_t incarnation) {
     return true;
 }
 
-/* Resumes a path whose destination routers can find again. `acked`: the message whose ACK shows
- * that, or NULL. */
+/* Resumes sending on `path` after "destination not found" errors, because the destination has
+ * responded. `acked`: the message that it has acknowledged, or NULL. */
 static void end_absence(ph_core* core, struct path* path, const struct delivery* acked) {
     struct delivery* const retried = path->retried;
     path->code = PH_OK;
@@ -82,8 +83,9 @@ static void end_absence(ph_core* core, struct path* path, const struct delivery*
     }
 }
 
-/* Handles the ACK of a size probe, which also shows that the destination exists: `path->retried`
- * may be too long for the path, and then only probes arrive. */
+/* Handles the ACK of a path MTU probe. The ACK also ends a "destination not found" state: the
+ * message that tests for the destination (`path->retried`) may exceed the MTU, so that only probes
+ * arrive. */
 static void probe_acked(ph_core* core, const uint8_t* ack, struct path* peer) {
     struct path* const path = size_acked(core, ack, peer);
     if (path != NULL) {
@@ -143,8 +145,9 @@ static void taken(ph_core* core, struct delivery* delivery, const struct ack* r)
                precedes(first->place.seq, read32(r->details + 4))) {
             fragments_arrived(core, first, NULL, 1, r->delay);
             conclude(core, first);
-            if (first != delivery && core->registration.takes_marks &&
-                asks_again(first)) { /* its retained reply may be lost */
+            if (first != delivery && core->registration.takes_marks && asks_again(first)) {
+                /* The request has arrived but its reply has not. The reply may be lost, and the
+                 * provider retains it until this caller asks again. */
                 provider_ping(core, r->peer);
             }
         }
@@ -192,8 +195,9 @@ static void held(ph_core* core, struct delivery* delivery, const struct ack* r) 
     sequence_advance(core, delivery->sequence);
 }
 
-/* Whether an ACK of fragments counts. For a redirected message, also records the redirect's target.
- * False: the ACK is not from that target, but from a receiver that had fragments before. */
+/* Whether an ACK of fragments from `peer` is to be used: always, unless a policy has redirected the
+ * message. The ACK must then come from the redirect's target, which this function records, and not
+ * from the agent that received fragments before the redirect. */
 static bool is_redirect_target(struct delivery* delivery,
                                const struct path* peer,
                                unsigned attempt) {
@@ -231,16 +235,17 @@ static void partial(ph_core* core,
     }
 }
 
-/* Continues a fragmented message up to fragment `limit`. If nothing is left to send or in flight,
- * the receiver has lost the fragments that are missing from `has`, and they are sent again. */
+/* Continues a fragmented message with the fragments whose index is below `limit`. `has`: the
+ * fragments that the receiver reports. If nothing is left to send or in flight, the fragments
+ * missing from `has` are lost, and are sent again. */
 static void send_more(ph_core* core,
                       struct delivery* delivery,
                       unsigned limit,
                       const struct received* has) {
     delivery->fragments.limit =
         (unsigned)max_u64(delivery->fragments.limit, min_u64(limit, delivery->fragments.count));
-    /* A resumed message goes to the front of the queue, since it has already waited. At the back,
-     * all messages would end up half sent at once. */
+    /* A message that was paused until its first fragment was ACKed goes to the front of the send
+     * queue. If it went to the back, all messages would end up half sent at once. */
     const bool resumes = delivery->fragments.mode == SEND_FIRST_ONLY;
     if (resumes ||
         (delivery->fragments.in_flight == 0 && list_is_empty(&delivery->fragments.lost) &&
@@ -280,14 +285,14 @@ static void not_seen(ph_core* core, struct delivery* delivery, const struct ack*
     }
 }
 
-/* Whether the provider that refused the message hands its conversations over to other providers.
- * Such a provider also refuses late copies of the message. */
+/* Whether the provider that refused the message is draining with handover: its conversations move
+ * to other providers. That provider also refuses any copy of the message that arrives late. */
 static bool is_handed_over(const struct delivery* delivery) {
     return is_numbered(delivery) && (delivery->path->queue.flags & HANDS_OVER) != 0;
 }
 
-/* Sends a refused message and the later ones of its sequence anew. The provider has not started
- * them, and never will. */
+/* Dispatches a refused message again, together with the later messages of its ordered sequence. The
+ * provider that refused it has not started these messages, and never will. */
 static void leave(ph_core* core, struct delivery* delivery, ph_error code) {
     struct link picked;
     list_clear(&picked);
@@ -301,7 +306,8 @@ static void leave(ph_core* core, struct delivery* delivery, ph_error code) {
     }
     for (struct link* at = picked.next; at != &picked; at = at->next) {
         struct delivery* const each = CONTAINER_OF(at, struct delivery, picked);
-        /* All copies of a PH_NEVER request went to this provider, which now accepts nothing. */
+        /* A request that must never be retried (PH_NEVER) was sent only to this provider. If the
+         * provider is draining, it accepts no late copy, so the request counts as undelivered. */
         const bool is_refused =
             is_closing && each->role == ROLE_REQUEST && each->retry_policy == PH_NEVER;
         each->copies.maybe_elsewhere |= may_have_arrived(each) && !is_final && !is_refused;
@@ -328,8 +334,9 @@ static void refused(ph_core* core, struct delivery* delivery, ph_error code) {
         delivery_fail(core, delivery, code); /* addressed to this provider, so it cannot move */
     } else if (code == DRAINING && !is_for_any(delivery) && is_handed_over(delivery) && is_next &&
                delivery->retry.bounces == 0) {
-        /* An earlier message of the conversation was for a capability and has moved. This message
-         * is for the provider itself, so it is sent there again, in a new sequence. */
+        /* Addressed to this provider's id, but refused because an earlier, capability-addressed
+         * message of the conversation was handed over to another provider. Send it to the same
+         * provider again, in a new sequence. */
         leave(core, delivery, code);
     } else if (chosen && is_direct(delivery) &&
                (code != OVERLOADED ? is_next
@@ -354,14 +361,16 @@ static void other(ph_core* core, struct delivery* delivery, const struct ack* r)
         held(core, delivery, r);
     } else if (r->state == PARTIAL && r->bytes >= 4) {
         const struct received has = {read16(r->details + 2), r->details + 4, r->bytes - 4};
-        /* Until a provider is selected, only the first frame's ACK tells where the rest may go. */
+        /* While the router still chooses the provider, only an ACK that includes the first fragment
+         * identifies the provider to which the other fragments must go. */
         if (read16(r->details) == delivery->fragments.count &&
             is_redirect_target(delivery, r->peer, r->attempt) &&
             (is_direct(delivery) || is_received(&has, 0) || delivery->fragments.mode == SEND_ALL)) {
             if (is_wholly_sent(delivery) && delivery->fragments.sent < delivery->fragments.count &&
                 delivery->path == r->peer) {
-                /* The receiver has begun the new fragmentation, so it never completed the previous
-                 * one. */
+                /* The message was sent in full and then refragmented. The receiver acknowledges
+                 * only part of the new fragments, so it never completed the earlier
+                 * transmission. */
                 delivery->copies.extent = PARTLY_SENT;
                 delivery->fragments.resent = false;
                 delivery->copies.first_at = core->now;
@@ -387,7 +396,7 @@ static void other(ph_core* core, struct delivery* delivery, const struct ack* r)
     }
 }
 
-/* Handles one ACK from a basic client. */
+/* Handles one ACK from a basic client: a peer whose frames lack the EXTENDED flag. */
 static void basic(ph_core* core, struct path* peer, const uint8_t* ack) {
     struct delivery* const delivery = find(core, ack, peer, false);
     if (delivery == NULL) {
@@ -418,7 +427,8 @@ static void basic(ph_core* core, struct path* peer, const uint8_t* ack) {
         const unsigned first = read16(ack + ACK_ENTRY_BYTES + 4 * gap);
         const unsigned end = first + read16(ack + ACK_ENTRY_BYTES + 4 * gap + 2);
         for (unsigned i = first; i < end && i < delivery->fragments.sent; ++i) {
-            /* A basic receiver also asks for fragments that are still in flight. */
+            /* A receiver without the EXTENDED flag also asks for fragments that are still in
+             * flight, so a fragment counts as lost only after one RTT. */
             struct fragment* const fragment = &delivery->fragments.each[i];
             if (fragment->path != NULL &&
                 (double)(core->now - fragment->at) >= peer->rtt.smoothed) {
@@ -430,10 +440,10 @@ static void basic(ph_core* core, struct path* peer, const uint8_t* ack) {
     send_more(core, delivery, read16(ack + 18), &has);
 }
 
-/* Whether an ACK comes from a provider that the message has moved away from. After a request was
- * returned twice, only the sequence id identifies the earlier provider. A receiver also
- * acknowledges a message that it has skipped because the sender had taken it out of the
- * sequence. */
+/* Whether an ACK comes from a provider that the message has moved away from. `returned_by` names
+ * only the last provider that gave the request back, so earlier ones are recognized by the sequence
+ * id in the ACK. An ACK with a sequence id is also stale if the sender has taken the message out of
+ * its sequence: the receiver acknowledges messages that it has skipped. */
 static bool is_from_previous_provider(const struct delivery* delivery, const struct ack* r) {
     return delivery->returned_by == r->peer->incarnation ||
            (r->bytes == RUN_BYTES &&
@@ -467,7 +477,8 @@ static void extended(ph_core* core, struct path* peer, const uint8_t* ack) {
         outage_note_ack(core, delivery, peer);
     }
     if (delivery->route.need == PROBE_OPTIONAL) {
-        /* The message that waits for this probe must not be delayed by an old backoff. */
+        /* A message waits for this probe. The peer has responded, so clear the backoff from earlier
+         * timeouts, which would delay that message. */
         end_absence(core, peer, NULL);
         peer->timeouts = 0;
         path_schedule(core, peer);

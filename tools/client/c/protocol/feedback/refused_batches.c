@@ -1,19 +1,21 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Splits an acknowledged batch when a router refuses it or some of its records. */
+/* Splits a batch of messages that require ACKs when a router refuses it or some of its messages. */
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/feedback/feedback.h"
 #include "protocol/transport/transport.h"
 
-/* The batching pause after a router has called a batch malformed, as older releases do. */
+/* How long batching pauses after a router has refused a batch as malformed, as routers of older
+ * releases do. */
 static const uint64_t kAloneAtOldRouter = 60000 * MS;
 
 enum { ALONE = 0x8000 }; /* flag in a rejected record's index: redirected rather than dropped */
 
 enum fate { STAYS, DROPPED, REDIRECTED };
 
-/* Makes a record a delivery of its own, and links that into `list` through `picked`. It gets a new
- * message id, so that no late error for the batch matches it. */
+/* Turns one message (`record`) of a batch into a delivery of its own, and appends that delivery to
+ * `list` by its `picked` node. The message gets a new id, so that no late error for the batch
+ * matches it. */
 static void add_single(ph_core* core,
                        const struct delivery* batch,
                        const struct record* record,
@@ -49,8 +51,9 @@ static enum fate fate_of(unsigned place, const uint8_t* rejected, size_t bytes) 
     return STAYS;
 }
 
-/* The batch keeps its sequence number, so the receiver accepts only one version of it. Its padding
- * record (see fill_batch()) is removed too, since a policy may act on that as well. */
+/* The shortened batch keeps its sequence number, so the receiver accepts only one version of it.
+ * Any padding record (see fill_batch()) is removed too, since a policy may also match the
+ * padding. */
 void batch_remove_rejected(ph_core* core,
                            struct delivery* batch,
                            const uint8_t* rejected,
@@ -80,14 +83,16 @@ void batch_remove_rejected(ph_core* core,
         }
     }
     if (kept == 0) {
-        batch->role = ROLE_BEST_EFFORT; /* so that its end is not counted as a loss */
+        /* The batch's messages are now separate deliveries, so it must not count as lost itself. */
+        batch->role = ROLE_BEST_EFFORT;
         delivery_finish(core, batch, PH_UNAUTHORISED, NULL);
     } else if (end != batch->bytes) {
         delivery_resend(core, batch, true);
         delivery_rewrite(core, batch, end, kept);
         for (unsigned place = 0, index = 0; place < count && !is_capability_batch(batch); ++place) {
             if (fate_of(place, rejected, bytes) == STAYS) {
-                /* A record's message id follows from its index. */
+                /* A message's id is the batch's id plus its index in the batch, so it has
+                 * changed. */
                 receipt_move(core, first + place, batch->number + index++);
             }
         }
@@ -100,7 +105,8 @@ void batch_remove_rejected(ph_core* core,
     }
 }
 
-/* Splits the unsent batches that wait for this provider's window, which would be refused too. */
+/* Splits the unsent batches for the capability `origin` that are queued for the provider `peer`,
+ * because the router would refuse them too. */
 static void send_unsent_singly(ph_core* core, struct path* peer, struct path* origin) {
     struct link unsent;
     list_clear(&unsent);
@@ -137,13 +143,14 @@ static void split_capability_batch(ph_core* core,
     }
 }
 
-/* Each message needs its own sequence number, and hence a new sequence. That starts once the
- * messages before the batch have arrived. */
+/* In an ordered conversation, each message of the batch needs its own sequence number, so a new
+ * sequence must begin. The split waits until the messages before the batch have arrived. */
 void batch_send_singly(ph_core* core, struct delivery* batch, const struct frame* error) {
     struct sequence* const sequence = batch->sequence;
     struct path* const peer = batch->path;
     if (error->performative == MALFORMED && !peer->flow.has_acked_batch) {
-        batch->copies.open = 0; /* no copy has passed that router */
+        /* The router refuses every batch as malformed, so no copy of this one was delivered. */
+        batch->copies.open = 0;
     }
     if (is_numbered(batch) && first_open(sequence) != batch) {
         delivery_back_off(core, batch, BACKING_OFF);
@@ -153,7 +160,7 @@ void batch_send_singly(ph_core* core, struct delivery* batch, const struct frame
     struct link* const behind = is_numbered(batch) ? batch->place.link.next : NULL;
     for (struct link* at = behind; at != end && !may_have_arrived(batch); at = at->next) {
         CONTAINER_OF(at, struct delivery, place.link)->copies.open =
-            0; /* undelivered: it was waiting behind the batch */
+            0; /* not delivered: it is ordered after the undelivered batch */
     }
     if (batch->batching.state != UNBATCHED || sequence == NULL) {
         split_capability_batch(core, batch, error);

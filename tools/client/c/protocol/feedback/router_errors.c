@@ -5,21 +5,25 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-/* A missing destination is retried for this long: time for a registration to reach all routers. */
+/* After a router first reports that a destination does not exist, a message to it is retried for
+ * this long: the time for a new registration to reach all routers. */
 static const uint64_t kGrace = 150 * MS;
-/* Replies are retried for longer, since a new process's request may outrun its registration. */
+/* Replies to a destination that does not exist are retried for this long, since the request of a
+ * new process may arrive before all routers know its registration. */
 static const uint64_t kReplyGrace = 1000 * MS;
-static const uint64_t kStale = 200 * MS; /* how long after its frame an error may still arrive */
-/* A provider that holds requests, and that routers report as stopped, counts as gone after this
- * much silence. A live provider would have pinged by then. */
+/* Longest expected time from sending a frame to a router's error about it. */
+static const uint64_t kStale = 200 * MS;
+/* A provider that has accepted requests, and that routers report as stopped, counts as gone after
+ * this long without a frame from it. A live provider would have sent a ping by then. */
 static const uint64_t kStopped = 800 * MS;
 
-/* How long an announced deregistration is believed: longer than a new router stays unsettled, and
- * shorter than the default lease of a new process with the same id. */
+/* After a peer announces that it deregisters, "unknown agent" errors count as proof of its exit for
+ * this long. That is longer than a new router's tables take to converge, and shorter than the
+ * default lease of a new process with the same id. */
 static const uint64_t kClosed = 12000 * MS;
 
-/* How long to wait before asking an unsettled router about a missing provider. After a router
- * restart, most providers have registered again by then. */
+/* How long a provider must be missing before a router whose tables are still converging is asked
+ * whether it is gone. After a router restart, most providers have registered again by then. */
 static const uint64_t kReturn = 1000 * MS;
 /* A frame that arrives this long after a deregistration is from a new process. */
 static const uint64_t kLastFrame = 250 * MS;
@@ -28,8 +32,9 @@ static const uint64_t kLastFrame = 250 * MS;
  * keeps sending ACKs until it has deregistered. */
 enum { SILENT_TIMEOUTS = 2 };
 
-/* Whether the provider may hold a message that must reach the next provider before the rest of its
- * sequence. Requests that are retried after silence do not count: they move ahead by themselves. */
+/* Whether `provider` may have received a message of `sequence` that, after a failover, must reach
+ * the next provider before the later messages. Accepted PH_IF_SILENT requests do not count: their
+ * own timeout moves them to another provider. */
 static bool may_hold_ordered(const struct path* provider, const struct sequence* sequence) {
     for (const struct link* at = sequence->open.next; at != &sequence->open; at = at->next) {
         if (may_have_arrived(CONTAINER_OF(at, struct delivery, place.link))) {
@@ -52,7 +57,7 @@ static void fail_waiting(ph_core* core, struct sequence* sequence, ph_error code
     for (struct link* at = sequence->waiting.next; at != &sequence->waiting; at = at->next) {
         struct delivery* const delivery = CONTAINER_OF(at, struct delivery, place.link);
         if (delivery->route.absence == FAIL_IF_ABSENT) {
-            /* Newest first, so that failing a message does not send its successor. */
+            /* Fail the newest first: failing an older message would start sending the next one. */
             list_prepend(&failed, &delivery->picked);
         }
     }
@@ -63,8 +68,9 @@ static void fail_waiting(ph_core* core, struct sequence* sequence, ph_error code
     }
 }
 
-/* Fails or moves the deliveries to a destination that does not exist. `sure` is false if its lease
- * may merely have expired, or if the router gives the same error for an unreachable agent. */
+/* Handles a destination that does not exist: fails its deliveries, or moves them to another
+ * provider. `sure` is false if the agent may still be running: its lease may merely have expired,
+ * or the router may give the same error for an unreachable agent. */
 static void destination_missing(ph_core* core, struct path* path, ph_error code, bool sure) {
     struct link failed, moved;
     list_clear(&failed);
@@ -87,7 +93,9 @@ static void destination_missing(ph_core* core, struct path* path, ph_error code,
         }
         if (!chosen && delivery->state == SENDING && delivery->copies.open != 0 &&
             core->now < delivery->copies.first_at + path_timeout(core, path)) {
-            continue; /* the error for this copy will show that it was not delivered */
+            /* Sent less than one RTO ago: wait for the router's error about this message, which
+             * will prove that it was not delivered. */
+            continue;
         }
         if (!is_direct(delivery) && uncertain) {
             if (delivery->search.running == NULL && delivery->retry_policy != PH_NEVER) {
@@ -95,7 +103,8 @@ static void destination_missing(ph_core* core, struct path* path, ph_error code,
             }
         } else if (sure || !is_direct(delivery) ||
                    !(uncertain || (is_reply_or_probe && !core->closing))) {
-            /* A sequence moves as a whole. */
+            /* The messages of an ordered sequence move to another provider together or not at
+             * all. */
             if (!chosen) {
                 list_prepend(&failed, &delivery->picked);
             } else if (sure || delivery->sequence == NULL ||
@@ -113,9 +122,9 @@ static void destination_missing(ph_core* core, struct path* path, ph_error code,
     }
 }
 
-/* Whether the agent went silent before routers lost it, which suggests lease expiry. If this
- * process has stalled, it cannot tell. It then assumes silence if a message could otherwise reach a
- * second provider. */
+/* Whether the agent stopped responding before routers reported it as unknown, which suggests an
+ * expired lease rather than a deregistration. If this process was stalled, it cannot tell. It then
+ * returns true if a message could otherwise be delivered to a second provider. */
 static bool was_silent(const ph_core* core, const struct path* path) {
     bool silent = path->timeouts >= SILENT_TIMEOUTS;
     for (const struct link* at = path->deliveries.next;
@@ -128,8 +137,9 @@ static bool was_silent(const ph_core* core, const struct path* path) {
     return silent;
 }
 
-/* Returns the time from which a caller believes that the agent has stopped. Routers mark an agent
- * as stopped after "port unreachable", which a firewall or a lost NAT mapping can also cause. */
+/* Returns the time from which a router's report that `peer` has stopped is believed; 0: at once.
+ * Routers report that after an ICMP "port unreachable", which a firewall or a lost NAT mapping can
+ * also cause. */
 static uint64_t believed_stopped_at(const struct path* peer) {
     if (peer->accepted == 0 || peer->basic) {
         return 0;
@@ -138,14 +148,16 @@ static uint64_t believed_stopped_at(const struct path* peer) {
     return frame_at + (frame_at > peer->denied_at ? STOPPED_BUT_HEARD_MS * MS : kStopped);
 }
 
-/* Tests the path with a ping rather than a message. A message could reach the agent's new process
- * ahead of the requests that the old process has accepted. */
+/* Makes a ping, rather than a message, the frame that is retransmitted to see whether `peer` is
+ * back. A message could reach a restarted peer ahead of the requests that its old process had
+ * accepted. */
 static void retry_with_ping(ph_core* core, struct path* peer) {
     if (peer->ping == NULL) {
         peer->pinged_at = 0;
         provider_ping(core, peer);
     }
-    struct delivery* const previous = peer->retried; /* NULL: the new ping has displaced it */
+    /* NULL if creating the ping has cleared `peer->retried`. */
+    struct delivery* const previous = peer->retried;
     if (peer->ping != NULL && peer->ping != previous) {
         peer->retried = peer->ping;
         delivery_back_off(core, peer->ping, RETRANSMITTING);
@@ -155,7 +167,9 @@ static void retry_with_ping(ph_core* core, struct path* peer) {
     }
 }
 
-/* Routers of earlier releases do not say why an agent is unknown, so its last frames must tell. */
+/* Whether an agent that routers no longer know has deregistered, as opposed to losing its lease.
+ * Routers of earlier releases do not give the reason, so it is then inferred from whether the agent
+ * had stopped responding before (`lapsed`). */
 static bool has_deregistered(const ph_core* core, const struct path* path) {
     if (path->closed_at != 0 && core->now < path->closed_at + kClosed) {
         return true;
@@ -163,15 +177,17 @@ static bool has_deregistered(const ph_core* core, const struct path* path) {
     const enum departure_verdict verdict =
         departure_matters(core, path) ? departure_of(core, path) : PEER_UNEXPLAINED;
     if (verdict == PEER_BEHIND_STATIC_ROUTE) {
-        /* A provider that deregisters with requests in progress announces it. */
+        /* A provider that deregisters with accepted requests tells their callers (`closed_at`).
+         * This one has not, so with such requests it does not count as deregistered. */
         return !path->lapsed && (path->accepted == 0 || path->basic);
     }
     return verdict == PEER_UNEXPLAINED ? !path->lapsed : verdict == PEER_GONE;
 }
 
-/* Moves capability-addressed messages away from an agent that is gone, although errors still say
- * "unreachable" or "unsettled". Messages addressed to the agent's id keep waiting, since the router
- * may not know of a new process yet. */
+/* If a query has shown that `peer` is gone, moves its capability-addressed messages to other
+ * providers, even though router errors still say only that it is unreachable or that the routing
+ * tables are converging. Messages addressed to its id keep waiting, since the router may not know
+ * of a new process yet. */
 static void leave_if_gone(ph_core* core, struct path* peer) {
     if (departure_of(core, peer) != PEER_GONE ||
         peer->sender.frame_at > peer->departure.gone_at + kLastFrame) {
@@ -190,8 +206,8 @@ static void leave_if_gone(ph_core* core, struct path* peer) {
     status_probes_fail(core, peer);
 }
 
-/* Acts at once instead of waiting for the next error, because routers hold a frame for an
- * unreachable agent before they refuse it. */
+/* Moves messages away from a gone agent at once. The next router error would come late, because
+ * routers hold a frame for an unreachable agent before they refuse it. */
 void errors_departure(ph_core* core, const ph_id* agent, const struct frame* reply) {
     struct path* const peer = path_find(core, agent);
     if (peer != NULL && peer->code != PH_OK) {
@@ -271,7 +287,9 @@ static void too_large(ph_core* core, struct delivery* delivery, unsigned limit) 
     struct path* const path = delivery->path;
     jumbo_fall_back(core, delivery);
     size_lower(core, path, limit);
-    /* A message that was fragmented for an earlier provider may have gone to this one whole. */
+    /* Whether the message's frames already fit the path MTU. The fragment size is checked too: a
+     * message that was fragmented for an earlier provider may have gone to this one in one
+     * frame. */
     const bool fits = frames_fit(core, delivery) && delivery->fragments.bytes != 0 &&
                       delivery->fragments.bytes <= fragment_bytes_of(core, delivery);
     if (fits && core->now <= delivery->fragments.fragmented_at + kStale) {
@@ -281,7 +299,9 @@ static void too_large(ph_core* core, struct delivery* delivery, unsigned limit) 
     } else if (fits && size_of(core, path) <= DATAGRAM_MIN) {
         delivery_fail(core, delivery, PH_TOO_LARGE);
     } else {
-        if (fits) { /* the router did not state the limit, or does not know it */
+        if (fits) {
+            /* The frames fit the known MTU and were still refused: the router did not state its
+             * limit, or does not know it. Guess a smaller size. */
             size_lower(core, path, size_of(core, path) > DATAGRAM_SMALL ? DATAGRAM_SMALL : 0);
         }
         delivery_resend(core, delivery, true);
@@ -306,7 +326,8 @@ void errors_frame(ph_core* core, const struct frame* frame) {
     if (delivery == NULL && frame->performative == PH_TOO_LARGE) {
         size_refused(core, frame, error_limit(frame));
     }
-    /* An error does not name the destination, so it is ignored if two deliveries have its ids. */
+    /* An error carries a conversation id and a message id but no destination, so it is ambiguous
+     * and ignored if two deliveries have these ids. */
     if (delivery == NULL || delivery->state == WAITING || delivery->state == ACCEPTED ||
         delivery_find(core, frame->conversation, frame->number, delivery) != NULL) {
         return;
@@ -334,7 +355,9 @@ void errors_frame(ph_core* core, const struct frame* frame) {
         }
         return;
     }
-    /* An error without an attempt number may be for a retransmitted later fragment. */
+    /* Ignore the error if the transmission that it refers to was already refused. Only first
+     * fragments have attempt numbers, so an error without one may be for a retransmitted later
+     * fragment, and is not checked. */
     if ((attempt != 0 || !delivery->fragments.resent) && !close_attempt(delivery, attempt)) {
         return;
     }

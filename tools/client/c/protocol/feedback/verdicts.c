@@ -1,20 +1,23 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Handles policy errors: a router drops or redirects a message, or needs it again from the
- * start. */
+/* Handles the errors that a router's policies cause: the router drops or redirects a message, or
+ * needs a fragmented message again from its first fragment. */
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/feedback/feedback.h"
 #include "protocol/transport/transport.h"
 
-enum { FRAGMENT_BYTES_MIN = 64 }; /* the smallest fragment that still bounds the size of its ACK */
+/* Lower limit on the fragment size in refragmentation. An ACK of fragments this small is still no
+ * longer than one of them. */
+enum { FRAGMENT_BYTES_MIN = 64 };
 
-/* A redirected message without a provider fails once its backoff reaches this. The waits up to then
- * add up to the time for a registration to reach all routers. */
+/* A message that is redirected to a capability without providers fails once its retry interval has
+ * grown to this. The intervals up to then add up to the time for a new registration to reach all
+ * routers. */
 static const uint64_t kAbsentWait = 80 * MS;
 static const uint64_t kCopy = 3000 * MS; /* idle timeout for the copy of a redirected reply */
 
-/* Marks the copy that the error refers to as refused. False: the error is stale, or is for another
- * message that had these ids. */
+/* Marks the transmission (copy) of the message that `error` refers to as refused. False: the error
+ * is stale, or is for another message with the same conversation id and message id. */
 static bool close_copy(struct delivery* delivery, const struct frame* error) {
     if (attempt_of(error) != 0) {
         return close_attempt(delivery, attempt_of(error));
@@ -23,8 +26,9 @@ static bool close_copy(struct delivery* delivery, const struct frame* error) {
            (delivery->path->basic && (delivery->flags & PACKED) == 0 && close_attempt(delivery, 0));
 }
 
-/* Marks the message's other copies as refused by the same policy: all later copies, and earlier
- * copies that were sent while the router's current policies were in force. */
+/* A policy has refused one transmission (copy) of the message. Marks the other copies that the
+ * policy must refuse too: all later ones, and earlier ones that were sent while the router's
+ * current policies were in force. */
 static void close_other_copies(const ph_core* core,
                                struct delivery* delivery,
                                const struct frame* error) {
@@ -45,8 +49,9 @@ static void close_other_copies(const ph_core* core,
     }
 }
 
-/* Sends a copy of a redirected reply with a new message id, which follows the redirect. The reply's
- * own ids are needed for the failure that the caller gets. */
+/* Sends a copy of a reply that a policy redirects, so that the redirect's target gets it. The copy
+ * has a new message id, because the original id is needed for the failure that the caller gets in
+ * place of the reply. */
 static void divert_reply(ph_core* core, const struct delivery* reply) {
     struct delivery* const copy = delivery_new(
         ROLE_BEST_EFFORT, &reply->to, reply->data, reply->bytes + reply->header_bytes, NULL);
@@ -73,7 +78,7 @@ static void follow(ph_core* core, struct delivery* delivery) {
     delivery->copies.maybe_elsewhere |= may_have_arrived(delivery);
     delivery_resend(core, delivery, true);
     if (delivery->fragments.count > 1 && !delivery_fragment(core, delivery)) {
-        return; /* the router will refuse the next copy too */
+        return; /* no memory: the router's next redirect error causes another attempt */
     }
     delivery->fragments.limit = (unsigned)min_u64(delivery->fragments.limit, FIRST_FRAGMENTS);
     delivery->copies.open = delivery->fragments.sent = 0;
@@ -127,15 +132,15 @@ static void obey_policy(ph_core* core, struct delivery* delivery, const struct f
         return;
     }
     if (attempt_of(error) == 0 || has_acked_fragments(delivery)) {
-        /* Some fragments have passed the router. */
+        /* Some fragments have passed the router, so tell the receiver to discard them. */
         release_fragments(core, delivery, is_direct(delivery) ? &delivery->path->id : NULL);
     }
     delivery_fail(core, delivery, code);
 }
 
-/* Refragments a message whose first fragment the router lacks. Only the first fragment is sent
- * until an ACK arrives; meanwhile, errors for other fragments refer to the previous
- * fragmentation. */
+/* Refragments and resends a message, because a router's policy must scan it from the start and the
+ * router lacks its first fragment. Only the new first fragment is sent until an ACK arrives. Until
+ * then, errors about other fragments concern the old fragmentation and are ignored. */
 static void begin_again(ph_core* core, struct delivery* delivery, const struct frame* error) {
     if (delivery->fragments.mode == SEND_FIRST_ONLY && attempt_of(error) == 0) {
         return;
@@ -155,7 +160,8 @@ static void begin_again(ph_core* core, struct delivery* delivery, const struct f
     if (!delivery_fragment(core, delivery)) {
         delivery->fragments.bytes = before;
     }
-    /* The router may hold the first fragment until it knows where the headers begin. */
+    /* Do not wait for the first fragment's ACK: the router may hold that fragment until a later one
+     * shows where the message's headers, which follow its data, begin. */
     if (delivery->header_bytes != 0 && attempt_of(error) != 0) {
         delivery->fragments.mode = SEND_ALL;
     }
@@ -181,7 +187,8 @@ bool verdicts_error(ph_core* core, struct delivery* delivery, const struct frame
         begin_again(core, delivery, error);
     } else if (delivery->retry.wait >= kAbsentWait &&
                (error->flags & (UNREACHABLE | UNSETTLED)) == 0) {
-        /* The policy's capability has no provider. That says nothing about the path. */
+        /* The capability to which the policy redirects has no provider. Only this message fails:
+         * the original destination (`delivery->path`) may still exist. */
         delivery_fail(core, delivery, code);
     } else if (delivery->state != BACKING_OFF) {
         delivery_back_off(core, delivery, BACKING_OFF);

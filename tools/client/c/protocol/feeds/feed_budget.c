@@ -3,16 +3,18 @@
  * for polls of silent subscribers. */
 #include "protocol/feeds/feeds.h"
 
-/* Rate and burst size of repeated polls. A poll that gets a response does not count. */
+/* Rate and burst size for polls (ACK requests) to subscribers that have ignored the previous poll.
+ * A poll that gets a response is refunded. */
 enum { POLLS_PER_SECOND = 50, POLLS_AT_ONCE = 64 };
 
-/* The allowance is a number of frames per kPeriod. After a period that has used it up, one kind of
- * traffic starts first, and the others follow in steps of kHeadStart. */
+/* Under a router's rate limit, all feeds together may send `allowance` frames per kPeriod. After a
+ * period that has used them up, one kind of traffic (enum feed_traffic) may start at once in the
+ * next period, and the other kinds follow in steps of kHeadStart. */
 static const uint64_t kPeriod = 100 * MS, kHeadStart = 10 * MS;
-/* A router's rate limit is assumed to apply for this long after the last refusal, or the last
- * period that used up the allowance. */
+/* A router's rate limit is assumed to apply for this long after the last RATE_LIMITED error, or
+ * after the last kPeriod in which the feeds sent as many frames as they were allowed. */
 static const uint64_t kLimited = 2000 * MS;
-/* Cap on the measured queueing delay of a status. */
+/* Cap on `status_delay`: by how much a poll of a subscriber took longer than the minimum RTT. */
 static const uint64_t kDelayMax = 1000 * MS;
 static const uint64_t kPollCost = 1000 * MS / POLLS_PER_SECOND;
 
@@ -23,7 +25,8 @@ static void advance(struct feed_budget* budget, uint64_t now) {
     budget->used_before = now / kPeriod == budget->period + 1 ? budget->used : 0;
     budget->was_full = now < budget->limited_until && budget->used >= budget->allowance;
     if (budget->was_full && now >= budget->refused_at + kPeriod) {
-        /* After a long time without a refusal, the limit has probably been lifted. */
+        /* Grow the allowance by 1/8. After kLimited without a RATE_LIMITED error, the router's
+         * limit has probably been lifted, so double it. */
         budget->allowance += budget->allowance / (now < budget->refused_at + kLimited ? 8 : 1) + 1;
         budget->limited_until = now + kLimited;
     }
@@ -31,8 +34,8 @@ static void advance(struct feed_budget* budget, uint64_t now) {
     budget->used = 0;
 }
 
-/* Returns when a kind of traffic may start in a period. The kinds take turns to go first, so that
- * none starves. */
+/* Returns the time from which frames of this kind may be sent in the period with the number
+ * `period`. The kinds take turns to go first, so that none starves. */
 static uint64_t start_for(enum feed_traffic kind, uint64_t period) {
     static const enum feed_traffic kFirst[] = {FEED_REPAIR, FEED_NEW, FEED_REPAIR, FEED_STATUS};
 
@@ -60,15 +63,17 @@ bool budget_take(ph_core* core, enum feed_traffic kind) {
 bool budget_defers_costly(ph_core* core) {
     struct feed_budget* const budget = &core->feeds.budget;
     advance(budget, core->now);
-    /* The threshold grows cubically with the time since the last refusal, so it remains near
-     * `safe_allowance` for seconds. At about twice that rate, the limit is presumed lifted. */
+    /* The frames permitted per period start at `safe_allowance` and grow cubically with the time
+     * since the last RATE_LIMITED error, so they stay near it for seconds. After 8 s they have
+     * about doubled, and the router's limit is presumed lifted. */
     const uint64_t seconds = (core->now - budget->refused_at) / (1000 * MS);
     const uint64_t known = budget->safe_allowance;
     if (!is_rate_limited(core) || seconds > 8 ||
         budget->used < known + seconds + known * seconds * seconds * seconds / 512) {
         return false;
     }
-    /* Keep the limit in force, or the backlog would leave in one burst. */
+    /* Extend the rate-limited state. If it expired, all deferred frames would leave in one
+     * burst. */
     budget->limited_until = core->now + kLimited;
     return true;
 }
@@ -86,7 +91,8 @@ void budget_refused(ph_core* core) {
     budget->limited_until = core->now + kLimited;
 }
 
-/* Half of the poll burst is reserved for members that have missed only a poll or two. */
+/* Polls of long-silent subscribers may use only half of the token bucket. The rest is reserved for
+ * subscribers that have ignored only a poll or two. */
 bool budget_take_poll(ph_core* core, bool is_long_silent) {
     return spend(&core->feeds.budget.polls_paid_until,
                  kPollCost,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Tells the pacer which frames of a feed have arrived and which were lost, according to the
- * members' ACKs. */
+/* Tells the pacer (the congestion control for all flows of this agent) which pub/sub frames have
+ * arrived and which were lost, according to the subscribers' ACKs. */
 #include "protocol/common/common.h"
 #include "protocol/feeds/feeds.h"
 
@@ -12,9 +12,9 @@ static unsigned frames_between(const struct feed* feed, uint64_t from, uint64_t 
                : 0;
 }
 
-/* Whether the feed's losses are reported to the pacer. Short frames are not paced, like short
- * unicast messages; a backlog of short messages is batched into long frames. Under a router's rate
- * limit, the budget in feed_budget.c applies instead. */
+/* Whether the feed's losses are reported to the pacer as congestion. A feed of short frames is
+ * exempt, as short unicast messages are; once it has a backlog, batching makes its frames long.
+ * Under a router's rate limit, feed_budget.c limits the rate instead. */
 static bool loss_counts(const ph_core* core, const struct feed* feed) {
     return feed->payload_bytes > DATAGRAM_MIN / 2 && !is_rate_limited(core);
 }
@@ -36,8 +36,8 @@ void congestion_count_round(ph_core* core,
 }
 
 /* Advances `member->counted` to the position `until`, and returns the number of frames in between.
- * Returns 0 if the feed does not wait for the member, whose losses then do not indicate
- * congestion. */
+ * Returns 0 if the publisher does not respect this subscriber's window, because its losses then do
+ * not indicate congestion. */
 static unsigned count_until(const struct feed* feed, struct member* member, uint64_t until) {
     const uint64_t from = member->counted;
     member->counted = max_u64(from, min_u64(until, feed->unsent.position));
@@ -55,7 +55,8 @@ static void count_arrived(ph_core* core, struct feed* feed, struct member* membe
     if (from <= feed->lost_from && feed->lost_from < member->counted &&
         frames_between(feed, feed->lost_from, NEVER) != 0 &&
         sent_frame(feed, history_frame_at(feed, feed->lost_from))->shared_at == 0) {
-        /* This member has the original frame, so the loss was after the router's fan-out. */
+        /* This subscriber has the first transmission of the frame that another one lost, so the
+         * loss occurred after the router had copied the frame to the subscribers. */
         feed->paces_new_frames = false;
     }
     const unsigned frames = frames_between(feed, max_u64(from, feed->arrived_until), until);
@@ -70,8 +71,8 @@ static void count_lost(ph_core* core, struct feed* feed, struct member* member, 
         return;
     }
     feed->paces_new_frames = from >= feed->arrived_until;
-    /* If the publisher's own link is congested, one retransmission serves all members, so they do
-     * not count as many receivers. */
+    /* If the bottleneck is the publisher's own link, one retransmission serves all subscribers, so
+     * the pacer must not treat them as many separate receivers. */
     feed->paced.has_many_receivers = feed->listed_count > 2 && !is_congested(core);
     feed->lost_from = from;
     const unsigned frames = frames_between(feed, max_u64(from, feed->lost_until), member->counted);

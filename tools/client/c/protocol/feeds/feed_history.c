@@ -8,18 +8,22 @@
 #include "protocol/transport/transport.h"
 
 enum {
-    /* Bundles double in size up to this, unless a single message needs more. */
+    /* A bundle is a buffer of consecutive messages. Each new one is twice as large as the contents
+     * of the previous one, up to this size, unless a single message needs more. */
     BUNDLE_BYTES = 64 << 10,
     RETAINED_MAX = 1 << 20, /* bytes per feed kept after all ACKs, for new subscribers */
-    /* Bytes kept per feed while a subscriber is bypassed, left behind or unconfirmed. */
+    /* Bytes of sent messages kept per feed while a subscriber may still need them: one that the
+     * publisher does not wait for, or that has sent no ACK yet. */
     RETAINED_FOR_LAGGARDS_MAX = 16 << 20,
-    /* Bytes kept by all feeds together. */
+    /* Bytes of sent messages kept for retransmission by all feeds together. */
     ALL_RETAINED_MAX = 64 << 20,
-    REFRAGMENTATIONS_MAX = 7, /* refragmentations of one message; routers accept no more */
+    /* How often one message may be split anew into smaller fragments. Routers accept no more. */
+    REFRAGMENTATIONS_MAX = 7,
 };
 
-/* How long a sent frame stays in the history: normally, and with `has_laggards`. While such a feed
- * is unconfirmed or repairing, IDLE_TIMEOUT_MS applies instead. */
+/* How long a sent frame is kept for retransmission: normally, and while a subscriber that the
+ * publisher does not wait for may need it (`has_laggards`). In the latter case, IDLE_TIMEOUT_MS
+ * applies instead as long as a live subscriber still lacks frames or has not confirmed them. */
 static const uint64_t kKeep = 5000 * MS, kKeepForLaggards = 7000 * MS;
 /* Minimum time between refragmentations of a message, because errors about its previous fragments
  * may arrive this late. */
@@ -61,7 +65,8 @@ bool history_add(ph_core* core, struct feed* feed, const struct outgoing* messag
     if (is_new_trace || bundle->used + 2 + bytes > bundle->size || is_long ||
         bundle->long_bytes != 0 || bundle->conversation != conversation ||
         bundle->priority != message->priority) {
-        /* Spare room in the bundle would be wasted if each trace context has a single message. */
+        /* A bundle holds messages of one trace context. If the context changes with every message,
+         * allocate no spare room, since it would be wasted. */
         const bool is_alone = is_long || (is_new_trace && !feed->has_same_trace);
         if ((bundle = add_bundle(core, feed, 2 + bytes, is_alone)) == NULL) {
             return false;
@@ -174,7 +179,7 @@ static bool cut_batch(const struct feed* feed,
         return false;
     }
     frame->flags |= PACKED | WANT_ERROR;
-    /* Only routers whose policies scan each message of a batch accept this addressing. */
+    /* Routers that cannot apply policies to each message of a batch refuse this addressing bit. */
     frame->addressing |= TO_PROVIDER;
     frame->data = record_at(cursor);
     frame->bytes = bytes;
@@ -233,7 +238,8 @@ void history_void(ph_core* core, struct feed* feed, struct cursor* cursor, const
     pass_message(cursor);
 }
 
-/* Without memory, the frame is dropped and later retransmitted like any lost frame. */
+/* If there is no memory to send the frame, it is dropped, and later retransmitted like any lost
+ * frame. */
 void history_cut(ph_core* core, struct feed* feed, struct cursor* cursor, const struct cut* cut) {
     if (cut->member != NULL && (*record_at(cursor) & REJECTED) != 0) {
         history_void(core, feed, cursor, cut->member);
@@ -299,7 +305,7 @@ static bool grow_history(struct feed* feed) {
     return true;
 }
 
-/* How many bytes of its bundle lie before a cursor. */
+/* Returns how many bytes of the cursor's bundle (message buffer) precede the cursor. */
 static size_t bytes_before(const struct cursor* cursor) {
     return cursor->at + offset_at(cursor->position);
 }
@@ -325,7 +331,7 @@ bool history_send(ph_core* core, struct feed* feed, const struct cut* cut) {
 
 /* --- room --- */
 
-/* Returns the bytes of history that the sent frames occupy, from the number `frame` on. */
+/* Returns the bytes of memory that the sent frames numbered `frame` and higher occupy. */
 static size_t bytes_from(const struct feed* feed, uint64_t frame) {
     frame = max_u64(frame, feed->first_frame);
     if (frame >= feed->frames) {
@@ -336,8 +342,8 @@ static size_t bytes_from(const struct feed* feed, uint64_t frame) {
            (feed->frames - frame) * sizeof(struct sent);
 }
 
-/* A feed may use no more of ALL_RETAINED_MAX than remains free afterwards, so that another feed
- * finds room. */
+/* A feed may take at most half of what the other feeds leave of ALL_RETAINED_MAX, so that a further
+ * feed still finds room. */
 bool history_has_room(const ph_core* core, const struct feed* feed, uint64_t frame) {
     const size_t bytes = bytes_from(feed, frame);
     return bytes < RETAINED_FOR_LAGGARDS_MAX &&

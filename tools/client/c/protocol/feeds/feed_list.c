@@ -1,28 +1,35 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The router's list of a feed's subscribers: when it is fetched, and how it changes the members. */
+/* Queries the router for the list of a feed's subscribers, and updates `feed->members` from it. */
 #include <stdlib.h>
 
 #include "protocol/feeds/feeds.h"
 #include "protocol/registration/registration.h"
 
-enum { MEMBERS_MAX = 16384, ALL_MEMBERS_MAX = 1 << 18 }; /* per feed, and for all feeds */
+/* Limits on the subscribers that a publisher tracks: per feed, and for all its feeds. */
+enum { MEMBERS_MAX = 16384, ALL_MEMBERS_MAX = 1 << 18 };
 
-/* Entries per page of a query's response, and the minimum length of an entry's TLV value. */
+/* Subscribers per page of the router's subscriber list, and the minimum bytes in the TLV value of
+ * one entry. */
 enum { PAGE_PROVIDERS = 39, SUBSCRIBER_BYTES = 18 };
 
 enum { WITH_PATTERNS = 8 }; /* query flag: also list the providers of matching patterns */
 
-/* Window of concurrent queries for all feeds. It starts at LISTINGS_MIN, and may grow by
- * LISTINGS_PER_MS per millisecond of RTT to the router, by at most MORE_LISTINGS_MAX. */
+/* Limit on the concurrent subscriber queries of all feeds. It starts at LISTINGS_MIN, and may grow
+ * by LISTINGS_PER_MS per millisecond of RTT to the router, by at most MORE_LISTINGS_MAX. */
 enum { LISTINGS_MIN = 32, LISTINGS_PER_MS = 8, MORE_LISTINGS_MAX = 1024 };
 
-/* A query's first page has room for this many more subscribers than are known. */
+/* A subscriber query asks for a first response page that is large enough for the known subscribers
+ * and this many more. */
 enum { SPARE_SUBSCRIBERS = 8 };
 
-static const uint64_t kRefresh = 20 * MS;   /* query interval in a burst, per page of the list */
-static const uint64_t kForget = 10000 * MS; /* a member is deleted once unlisted for this long */
-/* For this long after the last frame, queries look for the return of an absent subscriber that may
- * get no outage notice. */
+/* Interval between subscriber queries while a feed sends a burst, per page of the subscriber
+ * list. */
+static const uint64_t kRefresh = 20 * MS;
+/* A subscriber is forgotten once the router has not listed it for this long. */
+static const uint64_t kForget = 10000 * MS;
+/* For this long after a feed's last frame, the publisher keeps querying for the return of an absent
+ * subscriber, unless that subscriber's router will itself tell it that it may have missed
+ * messages. */
 static const uint64_t kWatch = 600000 * MS;
 static const uint64_t kSilence = 3100 * MS; /* a router lists an agent as silent after this long */
 /* The interval between queries about a silent subscriber is kRelistPerFeed for each feed that
@@ -31,7 +38,7 @@ static const uint64_t kRelistPerFeed = 50 * MS, kRelistMax = 2000 * MS;
 /* Unit of the field in a list entry that says how long ago the subscriber's state changed. */
 static const uint64_t kAgeUnit = 100 * MS;
 /* Time that a live subscriber needs to reach another router (kFailover), or to reconnect to its
- * gate (kReconnect). */
+ * gate, the WebSocket proxy (kReconnect). */
 static const uint64_t kFailover = 3500 * MS, kReconnect = 1500 * MS;
 
 /* Returns the index in the sorted `feed->members` at which `id` is, or would be inserted. */
@@ -53,8 +60,8 @@ struct member* subscribers_get(ph_core* core, struct feed* feed, const ph_id* id
     if (place < feed->member_count && same_id(&feed->members[place].id, id)) {
         return &feed->members[place];
     }
-    /* Unlisted agents may fill only half of the table, so that their ACKs cannot crowd out real
-     * subscribers. */
+    /* Any agent can send an ACK. Agents that the router has not listed as subscribers may therefore
+     * fill only half of the table, so that they cannot crowd out real subscribers. */
     const size_t part = listed ? 1 : 2;
     if (feed->member_count >= MEMBERS_MAX / part || core->feeds.members >= ALL_MEMBERS_MAX / part) {
         return NULL;
@@ -89,7 +96,9 @@ static bool may_start_listing(const struct feeds* all) {
     return all->listings < LISTINGS_MIN + all->more_listings;
 }
 
-/* Queries have a congestion window: it grows while feeds wait, and shrinks after a loss. */
+/* Adjusts the limit on concurrent subscriber queries when `query` ends. The limit shrinks if the
+ * query fell back to small pages, as it does after a loss, and grows if other feeds wait to
+ * query. */
 static void resize_window(ph_core* core, const struct query* query) {
     struct feeds* const all = &core->feeds;
     const uint64_t most =
@@ -195,15 +204,16 @@ ph_error subscribers_take_page(ph_core* core, struct query* query, const struct 
 }
 
 /* Returns the deadline for an unavailable subscriber to return: if a query from then on still lists
- * it as unavailable, it is presumed dead. 0: presumed dead at once. NEVER: its router is alive. A
- * subscriber that returns later gets an outage notice; see registration/reachability.c. */
+ * it as unavailable, it is presumed dead. 0: presumed dead at once. NEVER: no deadline, because its
+ * router is out of service but alive. A subscriber that returns after the deadline is told that it
+ * may have missed messages; see registration/reachability.c. */
 static uint64_t expected_back_by(const struct feed* feed, const struct subscriber* one) {
     if ((one->flags & (LISTED_DRAINING | LISTED_STOPPED)) != 0) {
         return 0;
     }
     if ((one->flags & LISTED_SILENT) != 0) {
-        /* The subscriber may have been reachable until `changed_at`, as when its gate connection
-         * closes. */
+        /* The router marked the subscriber as silent at `changed_at`. It may have been reachable
+         * until just then, as when its WebSocket connection closes, so allow time to reconnect. */
         return max_u64(one->changed_at + kReconnect,
                        min_u64(one->changed_at + kSilence, feed->sent_at + kFailover));
     }
@@ -228,8 +238,8 @@ static void take_available(ph_core* core, struct feed* feed, struct member* memb
     member->absent_at = member->expected_until = NEVER;
 }
 
-/* Applies one entry of the router's list to the members. False: an available subscriber could not
- * be added. */
+/* Applies one entry of the router's subscriber list to `feed->members`. False: an available
+ * subscriber could not be added. */
 static bool take_subscriber(ph_core* core, struct feed* feed, const struct subscriber* one) {
     const bool extended = (one->flags & LISTED_EXTENDED) != 0;
     const bool is_notified = (one->flags & LISTED_NOTIFIED) != 0;
@@ -246,12 +256,12 @@ static bool take_subscriber(ph_core* core, struct feed* feed, const struct subsc
     if (member == NULL) {
         return !available;
     }
-    /* A restarted router does not know that a client is extended until the client registers
-     * again. */
+    /* A restarted router omits LISTED_EXTENDED until the client registers again, so keep the flag
+     * for a subscriber that has already sent an ACK. */
     member->extended = extended || (member->extended && member->state != UNCONFIRMED);
     member->is_notified = is_notified;
-    /* A subscriber listed as silent has not changed its offers in the kSilence before `changed_at`,
-     * so its offer may be known to predate the feed. */
+    /* A subscriber listed as silent has not changed its offers in the kSilence before `changed_at`.
+     * If that interval began before the feed did, it subscribed before the feed began. */
     member->is_original |=
         (one->flags & LISTED_SILENT) != 0 && one->changed_at < feed->began_at + kSilence;
     if (available) {
@@ -283,8 +293,9 @@ static void forget_absent(ph_core* core, struct feed* feed) {
     feed->member_count = kept;
 }
 
-/* Records which frames the new subscriber list covers. A list from an unsettled router verifies no
- * frames, because it may lack subscribers that an earlier list had. */
+/* Records that the subscribers are now known for all frames sent before the query began.
+ * `unsettled`: the router's tables may not have converged, so the list may lack subscribers, and
+ * those frames do not count in `verified_frames`. */
 static void note_coverage(struct feed* feed, bool unsettled, uint64_t now) {
     if (!unsettled) {
         feed->verified_frames = feed->listed_frames;

@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Tracks whether every live subscriber has a feed's messages or knows of them, how long flush and
- * close wait for that, and how the application learns of a failure. */
+/* Tracks whether every live subscriber has received a feed's messages or knows that it missed them.
+ * Decides how long flush and close wait for that, and reports a failure to the application. */
 #include "protocol/common/common.h"
 #include "protocol/feeds/feeds.h"
 #include "protocol/transport/transport.h"
 
-/* Flush and close fail after this long without progress. */
+/* Flush and close fail if subscribers have not confirmed all messages, and nothing has progressed
+ * for this long. */
 static const uint64_t kConfirmWait = 10000 * MS;
-/* Closing repeats the query to an unsettled router for this long. Routers are usually unsettled for
- * 2.5 s. */
+/* A closing publisher repeats its subscriber query for this long if the router says that its tables
+ * may not have converged. Convergence usually takes 2.5 s. */
 static const uint64_t kConverge = 3500 * MS;
-/* Closing waits this long for a fresh subscriber list. */
+/* A closing publisher waits this long for a fresh subscriber list from the router. */
 static const uint64_t kLastList = 1000 * MS;
 /* Intervals between subscriber queries. kUrgentList applies while the publisher needs a list to
  * close, or a subscriber's ACK is overdue. Otherwise the interval is an eighth of the feed's idle
@@ -86,7 +87,8 @@ bool feeds_are_flushing(const ph_core* core) {
     return false;
 }
 
-/* Whether the feed is unconfirmed, and has sent frames since its last reported failure. */
+/* Whether a failure is to be reported: a live subscriber may lack frames without knowing it, and
+ * the feed has sent frames since the last report. If so, records the failure as reported. */
 static bool take_failure(struct feed* feed) {
     const bool fails = feed->unconfirmed && feed->failed_frames < feed->frames;
     feed->failed_frames = fails ? feed->frames : feed->failed_frames;
@@ -104,7 +106,7 @@ bool feeds_take_failure(ph_core* core) {
 }
 
 void outcome_close(ph_core* core, struct feed* feed) {
-    /* Queued messages are reported individually. */
+    /* If unsent messages remain, history_close() reports each of them as lost instead. */
     if (feed->queued != 0 || !take_failure(feed)) {
         return;
     }

@@ -1,16 +1,20 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Flow control of a feed. The publisher bypasses a member that delays the others, and the history
- * keeps what that member lacks. When the history is full, the member sets the pace again. */
+/* Flow control of a feed. The publisher bypasses a subscriber that delays the others: it ignores
+ * that subscriber's window, and keeps the frames that it lacks in the retransmission buffer. When
+ * that buffer is full, the publisher waits for the subscriber again. */
 #include "protocol/feeds/feeds.h"
 
-/* Limit on the bypassed members of a feed, because each needs its own retransmissions. */
+/* Limit on the slow subscribers of a feed that the publisher bypasses (does not wait for), because
+ * each needs its own retransmissions. */
 enum { BYPASSED_MAX = 64 };
 
-/* A member's `blame` decays at this multiple of the elapsed time, so the member may keep most
- * others idle for three quarters of the time without being bypassed. */
+/* `member->blame` is the time for which a subscriber has blocked the feed while most others were
+ * idle. At other times it decays this many times as fast as it grows, so a subscriber may block for
+ * three quarters of the time before the publisher stops waiting for it. */
 enum { RECOVERY = 3 };
 
-/* A member is bypassed after it has blocked the feed for this long. */
+/* The publisher stops waiting for (bypasses) a subscriber that has blocked the feed for this
+ * long. */
 static const uint64_t kPassAfter = 40 * MS;
 /* If the scheduled check of a feed's members (`review_at`) is overdue by more than this, the
  * publisher was stalled. The excess time does not count as delay caused by members. */
@@ -18,12 +22,13 @@ static const uint64_t kOnTime = 5 * MS;
 
 /* How the members in the state KEEPS_UP have delayed the feed since `feed->reviewed_at`. */
 struct waits {
-    /* Numbers of members. `bypassed` are bypassed, and `pacing` are the rest. Among those,
-     * `holding` have a full window, and `idle` use at most a fifth of theirs. */
+    /* Subscriber counts. `bypassed`: the publisher ignores their windows. `pacing`: the rest. Of
+     * the rest, `holding` have a full window, and `idle` use at most a fifth of theirs. */
     size_t pacing, holding, idle, bypassed;
     uint64_t elapsed;
-    uint64_t blocked; /* the part of `elapsed` in which windows blocked queued messages */
-    /* How long one member may block the feed before it is bypassed. */
+    /* The part of `elapsed` in which a subscriber's full window kept queued messages waiting. */
+    uint64_t blocked;
+    /* How long one subscriber may block the feed before the publisher stops waiting for it. */
     uint64_t tolerated;
 };
 
@@ -54,9 +59,9 @@ static struct waits count_waits(const struct feed* feed, uint64_t now) {
     return waits;
 }
 
-/* Updates the member's `blame`, and returns how long the member may still block the feed before it
- * is bypassed. Merely being the last to ACK a burst is no reason for a bypass, since
- * retransmissions cost more than the wait. */
+/* Updates `member->blame`, the time for which the subscriber has blocked the feed while most others
+ * were idle. Returns how much longer it may block before the publisher stops waiting for it. Merely
+ * being the last to ACK a burst is tolerated, since retransmissions cost more than the wait. */
 static uint64_t grace_for(const struct feed* feed,
                           struct member* member,
                           const struct waits* waits) {
@@ -147,11 +152,11 @@ void member_confirms(struct member* member, uint64_t frames) {
                           max_u64(member->window, 2 * (uint64_t)member->receive_window));
     member->growth %= each;
     if (member->lead != 0 && member->lead != BYPASSED) {
-        /* While the member catches up, the feed advances at half the member's speed. Otherwise the
-         * member would get every frame twice indefinitely. */
+        /* While a lagging subscriber catches up, new frames are sent at half the rate of its ACKs.
+         * Otherwise it would indefinitely get every frame twice: new, and as a retransmission. */
         member->lead -= min_u64(member->lead, (frames + 1) / 2);
-        /* Catching up reduces `debt`, the delay charged to the member, because it acknowledges
-         * retransmissions a window at a time, which makes the others wait longer. */
+        /* A subscriber that catches up acknowledges retransmissions a window at a time, which makes
+         * the others wait longer. To compensate, reduce `debt`, the delay charged to it. */
         member->debt -= min_u64(member->debt, frames * 12 * TOLERATED_MS * MS / member->window);
     }
 }

@@ -1,22 +1,26 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Decides whether a retransmission goes to one member or to the capability. A frame that was lost
- * before the fan-out must cost the publisher one repair, however many subscribers it has. */
+/* Decides whether a retransmission goes to one subscriber or is shared: addressed to the
+ * capability, so that routers copy it to all. A frame that was lost before a router copied it must
+ * cost the publisher one retransmission, however many subscribers it has. */
 #include "protocol/common/common.h"
 #include "protocol/feeds/feeds.h"
 
-enum { SAMPLE_MAX = 64 }; /* members that are examined for one decision */
+/* At most this many subscribers are sampled to decide whether to retransmit a frame to all. */
+enum { SAMPLE_MAX = 64 };
 
-/* Cap on `shared_rounds`, the exponent of the backoff between shared rounds for one frame. */
+/* The wait before a frame is retransmitted to all subscribers again grows exponentially. This caps
+ * the exponent, `shared_rounds`. */
 enum { BACKOFF_STEPS = 5 };
 
-/* After this many failed shared rounds, a frame is retransmitted to each member: a policy, a route
- * or its size is then a likelier cause than loss. */
+/* After this many failed retransmissions of a frame to all subscribers at once, each subscriber
+ * gets its own: a policy, a route or the frame's size is then a likelier cause than random loss. */
 enum { FAILED_ROUNDS_MAX = 3 };
 
-static const uint64_t kGather = 3 * MS; /* wait for other members' ACKs with the same gap */
-/* kBehind: a status sent within this time of a shared retransmission is right behind it. kListWait:
- * longest wait for a query's response before a repair. kHoldMax: longest time for which new frames
- * wait for repairs. */
+/* How long a retransmission waits for other subscribers to report the same gap. */
+static const uint64_t kGather = 3 * MS;
+/* kBehind: a poll sent within this time after a retransmission to all subscribers is assumed to
+ * have met the same congestion. kListWait: longest time that a retransmission waits for the
+ * subscriber list. kHoldMax: longest time that new frames wait for retransmissions. */
 static const uint64_t kBehind = 8 * MS, kListWait = 2000 * MS, kHoldMax = 15000 * MS;
 /* A reported gap is considered current for this long after the member's last ACK. A member with a
  * gap sends ACKs more often than that. */
@@ -58,7 +62,8 @@ bool sharing_covers(const ph_core* core,
                     const struct member* member,
                     uint64_t position) {
     const struct sent* const frame = frame_with(feed, position);
-    /* If the member has responded to a later status, the shared retransmission did not reach it. */
+    /* If the subscriber has responded to a poll sent after the retransmission to all (`shared_at`)
+     * and still lacks the frame, that retransmission did not reach it. */
     if (frame == NULL || frame->is_unshareable || frame->shared_at <= member->responded_at) {
         return false;
     }
@@ -80,8 +85,9 @@ bool sharing_holds_back(const ph_core* core, const struct feed* feed) {
     return waiting > 1 + feed->listed_count / 8;
 }
 
-/* Counts a shared retransmission as failed if the member still lacks the frame, but got the status
- * sent right after it. Congestion would probably have dropped both. */
+/* Counts a retransmission to all subscribers as failed if this subscriber still lacks the frame but
+ * got the poll sent right after it. That rules out congestion, which would probably have dropped
+ * both. */
 static void count_failed_round(struct sent* frame, const struct member* member) {
     if (frame->shared_at != 0 && member->responded_at >= frame->shared_at &&
         member->responded_at < frame->shared_at + kBehind) {
@@ -90,9 +96,9 @@ static void count_failed_round(struct sent* frame, const struct member* member) 
     }
 }
 
-/* Requests a subscriber list, because only a list that is newer than the missing frame shows that
- * no basic subscriber has received that frame. Returns when to check again, or 0 if the router does
- * not respond. */
+/* Requests a subscriber list before a frame is retransmitted to all. Only a list newer than the
+ * frame shows that it reached no basic client, which would deliver the retransmission as a
+ * duplicate. Returns when to check again, or 0 if the router does not respond. */
 static uint64_t await_list(ph_core* core, struct feed* feed, const struct member* member) {
     subscribers_list(core, feed, 0);
     if (pacer_covers(core, &feed->paced)) {
@@ -111,8 +117,9 @@ uint64_t sharing_decide(ph_core* core, struct feed* feed, struct member* member)
         return 0;
     }
     count_failed_round(frame, member);
-    /* A paced round has few frames, so retransmit a whole window from this frame on to each member
-     * separately. */
+    /* Retransmitting this frame to all subscribers has failed. The pacer allows only a few frames
+     * per attempt, so switch to per-subscriber retransmissions for a whole window from this frame
+     * on. */
     if (frame->is_unshareable && frame->failed_rounds != 0 && pacer_covers(core, &feed->paced) &&
         !is_congested(core)) {
         feed->unshared_until = member->frame + window_for(feed, member);
@@ -128,12 +135,14 @@ uint64_t sharing_decide(ph_core* core, struct feed* feed, struct member* member)
     const bool nobody_has_it =
         survey.have == 0 && survey.sampled > 1 && core->now >= frame->at + LAZY_MS * MS;
     const size_t quorum = !congested ? 3 + survey.sampled / 8 : nobody_has_it ? 1 : 2;
-    /* The backlog of a few slow members must not burden the fast ones. */
+    /* Do not retransmit to all for a slow subscriber that is far behind, if at least as many
+     * subscribers have the frame as lack it: the duplicates would burden the fast ones. */
     const bool is_laggard = (member->lead != 0 || member->state != KEEPS_UP) && !congested &&
                             survey.have >= survey.miss &&
                             feed->frames - member->frame > FEED_WINDOW_MAX / 4;
-    /* A loss after the router's fan-out may be on a downlink that members share. A retransmission
-     * to the capability would send every member's copy over that link again. */
+    /* Some subscriber has the frame, so it was lost after the router copied it, perhaps on a
+     * downlink that subscribers share. A retransmission to all would send every copy over that link
+     * again. */
     if (is_paced && survey.have != 0 && !is_congested(core)) {
         return 0;
     }

@@ -15,7 +15,8 @@ static uint64_t status_time(ph_core* core,
             return now + MS;
         case STATUS_RETRY:
             return now + member->wait + queueing_delay(core);
-        case STATUS_OVER_BUDGET: /* a random wait gives each member the same chance */
+        /* The poll budget is used up. A random wait gives each subscriber the same chance at it. */
+        case STATUS_OVER_BUDGET:
             return now + MS + random_below(core, POLL_MAX_MS * MS);
         case STATUS_GAP_AWAITED:
             return now + response_time(core, feed, member);
@@ -28,7 +29,8 @@ static uint64_t status_time(ph_core* core,
         case STATUS_RETRY_OF_ROUND:
             break;
     }
-    /* A long round may overflow a queue, which then drops the status at its end. */
+    /* Many retransmissions in a row may overflow a queue, which then drops the poll that follows
+     * them. In that case, retry the poll sooner. */
     const bool is_at_risk = member->retransmits >= FEED_WINDOW_MIN && !is_congested(core);
     return now + (is_at_risk ? ROUND_WAIT_MS : QUIET_MS) * MS + 2 * member->rtt +
            queueing_delay(core);
@@ -41,7 +43,9 @@ void status_plan(ph_core* core,
     member->ask_at = status_time(core, feed, member, reason);
 }
 
-/* `status` holds the fields of TLV_STATUS: start, floor, top and stamp. */
+/* `status` holds the fields of TLV_STATUS: the subscriber's start position (NEVER: not stated), the
+ * oldest position that can be retransmitted, the end of the sent data, and the timestamp to echo.
+ * `size`: datagram size to pad to, or 0. */
 static void send_status(ph_core* core,
                         const struct feed* feed,
                         const struct member* member,
@@ -55,8 +59,8 @@ static void send_status(ph_core* core,
     at = write64(write64(write64(at, status[0]), status[1]), status[2]);
     at = write32(at, (uint32_t)status[3]);
     at = write16(at, (uint16_t)size);
-    /* Add the subscriber count, which frames sent before the first subscriber list did not
-     * carry. */
+    /* State the number of subscribers, by which they spread their ACKs over time. Frames sent
+     * before the publisher had a subscriber list did not carry it. */
     if (is_large_fan_out(feed)) {
         at = write_pacing(at, 0, subscriber_count(feed));
     }
@@ -79,11 +83,13 @@ void status_ask(ph_core* core,
                 const struct feed* feed,
                 const struct member* member,
                 unsigned size) {
-    /* `top` omits the frames of the last millisecond, which the status may overtake in a router. */
+    /* `top` tells the subscriber how far the feed has been sent. It omits the frames of the last
+     * millisecond, which this status frame may overtake in a router. */
     const uint64_t top =
         start_of_frame(feed, history_frame_since(feed, core->now + 1 - min_u64(core->now, MS)));
-    /* A new process with the member's id inherits the member's position, but must not count the
-     * messages that the old process lost as missed. */
+    /* State `member->next` as the start position only if it can still be retransmitted, or the
+     * subscriber has asked for a start. A restarted subscriber would otherwise adopt its old
+     * process's position, and count the messages that the old process lost as missed. */
     const bool has_start = member->state != UNCONFIRMED && !member->is_placing &&
                            (member->wants_start || member->next >= floor_of(feed));
     const uint64_t start = has_start ? member->next : NEVER;

@@ -5,12 +5,13 @@
 #include "protocol/feeds/feeds.h"
 
 /* Limits on polls. ASKS_AT_ONCE: per run of subscribers_review(). ASKS_MAX: in total to a
- * subscriber that has sent no ACK and may be a basic client. */
+ * subscriber that has sent no ACK and may be a basic client, which never responds to polls. */
 enum { ASKS_AT_ONCE = 64, ASKS_MAX = 4 };
 
 enum { SOCKET_FRAMES = 128 }; /* frames that a subscriber's socket holds at least */
 
-static const uint64_t kCheckList = 100 * MS; /* minimum query interval while a member is silent */
+/* Minimum interval between queries for the subscriber list while a subscriber makes no progress. */
+static const uint64_t kCheckList = 100 * MS;
 /* If the scheduled check of a feed's members (`review_at`) is overdue by more than this, the
  * publisher was stalled. The excess time does not count as delay caused by members. */
 static const uint64_t kLateReview = 50 * MS;
@@ -20,7 +21,7 @@ static const uint64_t kAskLaggardMax = 2000 * MS;
 struct review {
     uint64_t now;
     uint64_t elapsed; /* time since the previous review */
-    bool others_wait; /* some members have room, while others block the feed */
+    bool others_wait; /* some subscribers' windows are open, while others are full */
     unsigned asks;
     uint64_t next;
     bool unsettled;
@@ -32,7 +33,8 @@ struct review {
 static uint64_t ask_time(const ph_core* core,
                          const struct feed* feed,
                          const struct member* member) {
-    if (member->repair_at == NEVER && member->repaired == 0) { /* its gaps wait for the pacer */
+    if (member->repair_at == NEVER && member->repaired == 0) {
+        /* The subscriber's retransmissions wait for the pacer, so there is no hurry to poll it. */
         return max_u64(member->ask_at, member->heard_at + kAskLaggardMax);
     }
     if (member->must_respond || member->frame < feed->first_frame ||
@@ -85,8 +87,9 @@ static bool ask_when_due(
     return true;
 }
 
-/* Whether a router's fan-out limit may have excluded this subscriber. Polling it would evade the
- * limit, and the application has already been told. */
+/* Whether a router's limit on the subscribers per frame (fan-out limit) may have excluded this
+ * subscriber. Polling it would lead to retransmissions that evade the limit, and the application
+ * has already been told of the loss. */
 static bool may_be_left_out(const struct feed* feed, const struct member* member) {
     return member->state == UNCONFIRMED && feed->sent_at < feed->tells_at;
 }
@@ -102,9 +105,9 @@ static void count_awaited(const struct feed* feed,
     }
 }
 
-/* Reviews a subscriber that has sent no ACK. A basic client may pass any frame to its application,
- * so a subscriber not listed as extended is polled only after a fragmented message, whose fragments
- * that application has received as well. */
+/* Checks a subscriber that has sent no ACK, and polls it if due. A basic client (one not listed as
+ * extended) may pass a poll to its application as if it were a message. It is therefore polled only
+ * after a fragmented message, whose raw fragments that application has received as well. */
 static void review_unconfirmed(ph_core* core,
                                struct feed* feed,
                                struct member* member,

@@ -6,27 +6,31 @@
 
 #include "protocol/common/common.h"
 
-/* At FEEDS_MAX, a new feed closes the longest-idle one. If that still awaits ACKs, the table may
- * grow to UNSETTLED_FEEDS_MAX. */
+/* Once a publisher has FEEDS_MAX feeds, creating another closes the longest-idle feed. If that feed
+ * still awaits ACKs, it stays, and the table may grow to UNSETTLED_FEEDS_MAX. */
 enum { FEEDS_MAX = 4096, UNSETTLED_FEEDS_MAX = 16384 };
 
-/* TOKENS: frames per step of the fixed rate limit; see take_token(). DENSE_FRAMES: this many
- * frames, each within 1 ms of the previous one, select the query interval for bursts. */
+/* TOKENS: frames per refill of the token bucket in take_token(). DENSE_FRAMES: after this many
+ * frames that each follow the previous one within 1 ms, the feed counts as sending a burst, and
+ * queries its subscriber list more often. */
 enum { TOKENS = 32, DENSE_FRAMES = 16 };
 
 /* A message published within this many microseconds of the previous frame waits until the end of
  * that time, so that it can be batched. */
 static const uint64_t kBatchWait = 200;
-/* A pause this long ends a burst. Also the wait before a blocked feed tries to send again. */
+/* A gap this long between a feed's frames ends a burst. It is also the wait before a feed that
+ * could not send tries again. */
 static const uint64_t kPause = 10 * MS;
 static const uint64_t kOldList = 5000 * MS; /* subscriber query interval outside of bursts */
 /* Subscriber query interval in a burst, unless every listed subscriber has sent an ACK. */
 static const uint64_t kPlainList = 250 * MS;
-/* Time per TOKENS frames: kSlowStep without a recent list or while a new subscriber may still send
- * its first ACK, otherwise kPlainStep. */
+/* Refill interval of take_token()'s bucket of TOKENS frames: kSlowStep without a recent subscriber
+ * list or while a new subscriber may still send its first ACK, otherwise kPlainStep. */
 static const uint64_t kSlowStep = 4 * MS;
 static const uint64_t kPlainStep = MS / 2;
-static const uint64_t kRelease = 60000 * MS; /* idle time after which a feed frees its members */
+/* Idle time after which a publisher forgets a feed's subscribers. Subscribers keep their own state
+ * of the feed for longer. */
+static const uint64_t kRelease = 60000 * MS;
 
 void feeds_open(ph_core* core) {
     list_clear(&core->feeds.by_age);
@@ -62,8 +66,9 @@ static void delete_feed(ph_core* core, struct feed* feed) {
     free(feed);
 }
 
-/* The subscribers of one feed must not learn the ids of the others. Random ids would recur while
- * subscribers remember them, so the id is a secret permutation of a counter: a Feistel network. */
+/* Returns a new feed id. The subscribers of one feed must not be able to guess the ids of other
+ * feeds, and random ids could repeat while subscribers still remember them. The id is therefore a
+ * secret permutation (a Feistel network) of a counter. */
 static uint32_t next_feed_id(ph_core* core) {
     enum { HALF = 1 << 12, ROUNDS = 6 };
 
@@ -183,8 +188,9 @@ void feeds_hurry(ph_core* core, uint64_t now) {
 
 /* --- sending --- */
 
-/* A fixed rate limit for subscribers that no window protects. The rate is lower while their first
- * ACKs or a fresh list may still arrive. False: wait until `tokens_at`. */
+/* Takes one token from the fixed rate limit that applies when flow control does not cover every
+ * subscriber. The rate is lower while subscribers' first ACKs or a fresh subscriber list may still
+ * arrive. False: wait until `tokens_at`. */
 static bool take_token(struct feed* feed, uint64_t now) {
     if (now >= feed->tokens_at) {
         const bool slow = !feed->has_list || (has_only_members(feed) && !knows_all(feed, now)) ||
@@ -210,8 +216,8 @@ static bool send_next(ph_core* core, struct feed* feed, bool known) {
                       .use_batches = known && core->now >= feed->batches_at,
                       .whole = known ? feed->size : core->deliveries.datagram_bytes,
                       .pause_ms = (uint32_t)min_u64(pause / MS, UINT32_MAX)};
-    /* With a large fan-out, only a window's last frame asks for ACKs, since the router then has
-     * time to read those ACKs. */
+    /* Request ACKs every quarter window. With many subscribers, only a window's last frame does so:
+     * the publisher then pauses, which gives the router time to read the ACKs. */
     ++feed->unmarked;
     const bool ends_window = feed->frames + 1 == feed->limit || feed->unmarked >= feed->window;
     if (feed->unmarked >= feed->allowed / 4 && (ends_window || !is_large_fan_out(feed)) &&
@@ -230,7 +236,7 @@ static bool send_next(ph_core* core, struct feed* feed, bool known) {
 }
 
 /* Sends queued frames as far as the limits allow. Returns when to try again; NEVER: only after a
- * new message, an ACK, a subscriber list or the pacer's round. */
+ * new message, an ACK or a subscriber list, or when the pacer next lets this feed send. */
 static uint64_t send_queued(ph_core* core, struct feed* feed) {
     const uint64_t now = core->now;
     const bool known = knows_all(feed, now), use_batches = known && now >= feed->batches_at;
@@ -240,7 +246,9 @@ static uint64_t send_queued(ph_core* core, struct feed* feed) {
     }
     while (feed->queued != 0 && feed->frames < feed->limit) {
         if (feed->frames == TOKENS && feed->listing && !feed->has_list) {
-            return NEVER; /* wait for the first list: the fan-out may be large */
+            /* Wait for the first subscriber list: there may be too many subscribers for this
+             * rate. */
+            return NEVER;
         }
         if (use_batches && feed->queued < room && now < feed->sent_at + kBatchWait &&
             !feed->hurried && feed->newest->long_bytes == 0) {
@@ -249,8 +257,9 @@ static uint64_t send_queued(ph_core* core, struct feed* feed) {
         if ((!known || feed->pacing == 0) && !take_token(feed, now)) {
             return feed->tokens_at;
         }
-        /* With a basic subscriber, a frame that the router refuses must be retransmitted to each
-         * member separately, so the feed approaches the router's rate limit slowly. */
+        /* If any subscriber is a basic client, which cannot detect duplicates, a frame that the
+         * router refuses must be retransmitted to each subscriber separately. The feed therefore
+         * approaches the router's rate limit slowly. */
         if (feed->basic != 0 && feed->member_count > 2 && budget_defers_costly(core)) {
             return now + kPause;
         }

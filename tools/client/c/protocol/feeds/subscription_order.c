@@ -30,8 +30,9 @@ static unsigned count_feed_records(const struct frame* frame) {
     return at == frame->bytes ? count : 0;
 }
 
-/* Checks a fragment's index and count against its offset, and sets `piece->each`. False: they
- * disagree, so policies have not scanned the fragment at that offset. */
+/* Checks a fragment's index and count against its byte offset, and sets `piece->each`, the fragment
+ * size. False: they disagree. Such a fragment is refused, because a router's policies have scanned
+ * it at the place that its index gives, not at that offset. */
 static bool read_fragment_layout(struct piece* piece, size_t offset) {
     const struct frame* const frame = &piece->frame;
     const uint8_t* const value = header_tlv(frame, TLV_FRAGMENT, FRAGMENT_BYTES);
@@ -44,8 +45,9 @@ static bool read_fragment_layout(struct piece* piece, size_t offset) {
            read16(value + 2) == (piece->total + each - 1) / each;
 }
 
-/* Whether both pieces are fragments of the same message, but from different fragmentations or so
- * far apart in time that a router's policies have not scanned them together. */
+/* Whether `a` and `b` are fragments of the same message that must not be joined: they are from
+ * different fragmentations, or so far apart in time that a router's policies have not scanned them
+ * together. */
 static bool pieces_differ(const struct piece* a, const struct piece* b) {
     return a->total != 0 && b->total != 0 && number_at(a->start) == number_at(b->start) &&
            (a->total != b->total || a->each != b->each ||
@@ -131,10 +133,10 @@ static struct subscription* heaviest_of(const struct link* by_step) {
     return heaviest;
 }
 
-/* Frees reassembly memory by evicting messages of a publisher that holds more than this
- * subscription's, or messages that arrive slowly. A subscription that was itself evicted as slow
- * evicts no slow message, or slow messages would displace each other indefinitely. False: there is
- * no room. */
+/* Frees `bytes` of reassembly memory. Evicts incomplete messages of a publisher that holds more
+ * memory than this subscription's publisher, or else messages that arrive slowly. If this
+ * subscription's message was itself evicted as slow, it evicts no slow message, or slow messages
+ * would displace each other indefinitely. False: there is no room. */
 static bool find_long_room(ph_core* core, const struct subscription* subscription, size_t bytes) {
     struct subscriptions* const all = &core->subscriptions;
     while (core->quotas.sums.held[FEED_LONG_BYTES] + bytes > LONG_BYTES_MAX) {
@@ -180,8 +182,9 @@ static void miss_until(ph_core* core, struct subscription* subscription, uint64_
     subscription->next = next;
 }
 
-/* take_messages(), take_fragment() and take_piece() consume an in-order piece, which may begin
- * before `subscription->next`. They return false if there is no room. */
+/* take_messages(), take_fragment() and take_piece() deliver or reassemble a received frame
+ * (`piece`) that is in order. It may overlap data before `subscription->next`, which was already
+ * received. They return false if there is no room. */
 static bool take_messages(ph_core* core,
                           struct subscription* subscription,
                           const struct piece* piece) {
@@ -279,8 +282,8 @@ static void drop_piece(ph_core* core, struct subscription* subscription, struct 
     free(piece);
 }
 
-/* Frees buffer space by dropping the last pieces of a publisher that buffers more bytes than this
- * subscription's publisher. False: there is no such publisher. */
+/* Frees `bytes` in the reorder buffers by dropping the highest-numbered frames of a publisher that
+ * has more bytes buffered than this subscription's publisher. False: there is no such publisher. */
 static bool find_held_room(ph_core* core, const struct subscription* subscription, size_t bytes) {
     while (core->subscriptions.stocks[FEED_HELD].used + bytes > HELD_BYTES_MAX) {
         struct subscription* const loser =
@@ -293,8 +296,9 @@ static bool find_held_room(ph_core* core, const struct subscription* subscriptio
     return true;
 }
 
-/* Buffers a copy of the piece. Without room it is dropped, and retransmitted later. At HELD_MAX, an
- * earlier piece such as a retransmission displaces the last one. */
+/* Puts a copy of a received frame into the reorder buffer. Without room the frame is dropped, and
+ * retransmitted later. If the buffer has HELD_MAX frames, a frame with a lower position, such as a
+ * retransmission, displaces the highest one. */
 static void hold(ph_core* core, struct subscription* subscription, const struct piece* piece) {
     const struct frame* const frame = &piece->frame;
     if ((subscription->held_count >= HELD_MAX && last_held(subscription)->start <= piece->start) ||
@@ -391,7 +395,8 @@ void subscription_take(ph_core* core,
     }
     const bool is_in_order = subscription->placed && piece->start <= subscription->next;
     if (is_in_order && piece->total != 0 && subscription->partial == NULL) {
-        /* The short last fragment of an earlier fragmentation may have fitted a small path MTU. */
+        /* Drop buffered fragments from an earlier fragmentation of this message. A small path MTU
+         * may have let its short last fragment through, and none of the others. */
         drop_other_divisions(core, subscription, piece);
     }
     const bool taken = is_in_order && take_piece(core, subscription, piece);
@@ -411,7 +416,9 @@ uint8_t* subscription_gaps(const struct subscription* subscription,
     for (const struct link* each = held->next; each != held && at < end; each = each->next) {
         const struct piece* const piece = CONTAINER_OF(each, struct piece, link);
         if (piece->start > covered && piece->at > known_by) {
-            return at; /* the publisher repairs gaps in order */
+            /* The gap may be mere reordering. Later gaps wait too: the publisher repairs in
+             * order. */
+            return at;
         }
         if (piece->start > covered) {
             at = write64(write64(at, covered), piece->start);

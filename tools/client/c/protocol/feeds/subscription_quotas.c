@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Tracks how much of a subscriber's limited resources each publisher uses, and selects whose are
- * evicted. */
+/* Tracks how many of a subscriber's subscription entries and buffered bytes each publisher uses,
+ * and selects the publisher to evict from when they run out. */
 #include <stdlib.h>
 
 #include "protocol/feeds/feeds.h"

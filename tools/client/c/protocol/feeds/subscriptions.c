@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The subscriber's side of feeds: finds the start position in each, and sends the ACKs. */
+/* The subscriber's side of pub/sub: finds the position at which to start in each publisher's feed
+ * of messages, and sends the ACKs. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
@@ -9,8 +10,8 @@
 
 enum { SUBSCRIPTIONS_MAX = 16384 };
 
-/* Receive window in frames: the total for all publishers if the socket's capacity is unknown, the
- * largest total, and the minimum for one feed. */
+/* Receive window in frames. ROOM_FRAMES: the total for all publishers if the socket's capacity is
+ * unknown. ROOM_MAX: the largest total. ROOM_MIN: the minimum for one feed. */
 enum { ROOM_FRAMES = 128, ROOM_MAX = 512, ROOM_MIN = 4 };
 
 /* A reminder is an ACK that is sent again while messages are missing. The subscriber gives up on
@@ -19,30 +20,37 @@ enum { ROOM_FRAMES = 128, ROOM_MAX = 512, ROOM_MIN = 4 };
  * REMINDERS_WHILE_ALIVE_MAX applies. */
 enum { REMINDERS_MAX = 32, REMINDERS_WHILE_ALIVE_MAX = 192 };
 
-/* Reminders that are sent before backing off because the path to the router is lossy. This many
- * suffice for ordinary packet loss. */
+/* While the path to the router is lossy, the ACK that reports missing messages is repeated this
+ * many times before its interval rises to kReminderMax. This many suffice for ordinary packet
+ * loss. */
 enum { PROMPT_REMINDERS = 8 };
 
-static const uint64_t kLazy = 100 * MS; /* a lazy ACK waits from this long to twice as long */
-/* Cap on the reminder interval: in microseconds per subscriber, and in total. Without a response,
- * 1,000 subscribers then send about 1,500 reminders per second. A publisher disregards a gap that
- * was last reported over 1 s ago. */
+/* An ACK that is not urgent is delayed by a random time from kLazy to twice kLazy. */
+static const uint64_t kLazy = 100 * MS;
+/* Caps on the interval at which an ACK that reports missing messages is repeated: in microseconds
+ * per subscriber of the feed, and overall. A random delay adds up to as much again. 1,000
+ * subscribers then send about 1,500 such ACKs per second, and each stays below the 1 s after which
+ * a publisher disregards a reported gap. */
 static const uint64_t kReminderPerSubscriber = 450, kReminderMax = 450 * MS;
 /* The path to the router counts as lossy for this long after a retransmission to it. */
 static const uint64_t kLossyFor = 5000 * MS;
-/* Longest random delay of a prompt ACK while the feed's subscriber count is unknown. */
+/* Longest random delay of an urgent ACK while the feed's subscriber count is unknown. The delay
+ * keeps many subscribers from sending their ACKs at once. */
 static const uint64_t kFirstSpread = 20 * MS;
 static const uint64_t kReordering = MS; /* minimum delay from a new gap to its ACK */
-/* Cap on the reordering window. Unicast allows the same time for a late frame; see
- * rtt_loss_delay(). */
+/* Cap on the time for which a gap is taken for reordering rather than loss. Unicast allows the same
+ * time for a late frame; see rtt_loss_delay(). */
 static const uint64_t kReorderingMax = 10 * MS;
-/* The reordering window applies for this long after the last late frame. */
+/* For this long after a publisher's frame has arrived out of order, gaps are reported with a delay
+ * in case they are mere reordering. */
 static const uint64_t kReorderingLasts = 30000 * MS;
 /* Period in which active publishers and feeds are counted, to divide the receive window. */
 static const uint64_t kPeriod = 100 * MS;
-/* Interval between delivery attempts while a subscription is `full`. */
+/* Interval between attempts to deliver a frame that has found no room in the application's inbox or
+ * in reassembly memory (`subscription->full`). */
 static const uint64_t kRoomCheckInterval = 5 * MS;
-/* At SUBSCRIPTIONS_MAX, a feed that has been idle for this long is evicted first. */
+/* With SUBSCRIPTIONS_MAX subscriptions, a new one evicts the longest-idle one if that has been idle
+ * for this long, and otherwise one of the publisher that has the most. */
 static const uint64_t kIdleFeed = 10000 * MS;
 /* A feed is forgotten after this idle time, if this agent was reachable throughout. */
 static const uint64_t kRelease = 120000 * MS;
@@ -51,9 +59,10 @@ static bool is_offered(const ph_core* core, const char* name) {
     return !core->closing && !core->offers.draining && offers_cover(&core->offers.wanted, name);
 }
 
-/* Returns the time since this agent offered the capability, as stated in ACKs. The age is capped at
- * the time since `released_at`, so that messages received in a forgotten feed do not count as
- * missed if that feed continues. */
+/* Returns the time since this agent offered the capability, from which the publisher derives the
+ * first message that it should get. Capped at the time since `released_at`, the last activity of
+ * any subscription deleted as idle: if such a feed resumes, the messages already received must not
+ * count as missed. */
 static uint64_t subscription_age(const ph_core* core, const struct subscription* subscription) {
     return min_u64(offers_age(&core->offers, subscription->to.capability, core->now),
                    core->now - core->subscriptions.released_at);
@@ -66,8 +75,8 @@ static uint64_t reordering_window(const ph_core* core, const struct publisher* p
     return core->now < publisher->reordered_at + kReorderingLasts ? publisher->reordering : 0;
 }
 
-/* Widens the reordering window if a buffered piece has overtaken `piece`, which must be a first
- * transmission. */
+/* Called for a first transmission. If a buffered later frame has overtaken `piece`, lengthens the
+ * time for which this publisher's gaps are taken for reordering rather than loss. */
 static void note_reordering(const ph_core* core,
                             const struct subscription* subscription,
                             const struct piece* piece) {
@@ -92,8 +101,9 @@ static void ack_within(struct subscription* subscription, uint64_t at) {
     subscription->ack_at = min_u64(subscription->ack_at, at);
 }
 
-/* With many subscribers, reminders back off, or they would displace the repairs at a busy router.
- * They also do if heartbeats are being lost, since the silence may not be the publisher's. */
+/* Returns the interval at which an ACK that reports missing messages is repeated. It backs off with
+ * many subscribers, whose ACKs would displace the retransmissions at a busy router. It also backs
+ * off if heartbeats are being lost, since the router's link, not the publisher, may be at fault. */
 static uint64_t reminder_interval(const ph_core* core, const struct subscription* subscription) {
     const uint64_t lost_at = core->registration.schedule.retransmitted_at;
     if (subscription->ignored_reminders >= PROMPT_REMINDERS && lost_at != 0 &&
@@ -122,8 +132,8 @@ static void ack_soon(ph_core* core, struct subscription* subscription, uint64_t 
     }
 }
 
-/* Advances `bursts` to the current period. Returns the larger count of this period and the previous
- * one, and at least 1. */
+/* Advances `bursts`, a count of active publishers or feeds, to the current kPeriod. Returns the
+ * larger count of this period and the previous one, and at least 1. */
 static unsigned count_bursts(struct bursts* bursts, uint64_t now) {
     const uint64_t period = now / kPeriod + 1;
     if (period != bursts->period) {
@@ -134,8 +144,8 @@ static unsigned count_bursts(struct bursts* bursts, uint64_t now) {
     return (unsigned)max_u64(1, max_u64(bursts->count[0], bursts->count[1]));
 }
 
-/* Counts the feed and its publisher as active in this period. Active publishers divide the socket's
- * capacity, and the feeds of a publisher divide its quota. */
+/* Counts the feed and its publisher as active in this kPeriod. The receive window is divided among
+ * the active publishers, and each publisher's part among its active feeds. */
 static void note_burst(ph_core* core, struct subscription* subscription) {
     struct bursts* const senders = &core->subscriptions.senders;
     struct bursts* const feeds = &subscription->publisher->feeds;
@@ -221,7 +231,9 @@ static struct subscription* new_subscription(ph_core* core,
     char text[NAME_MAX_BYTES + 1] = "";
     memcpy(text, name, length);
     const ph_address to = ph_to_all(text);
-    /* Routers do not check the capability name in a frame addressed to an agent id. */
+    /* Accept a frame addressed to the named capability. Accept one addressed to this agent's id
+     * only if the agent offers or has offered that capability, because routers do not check the
+     * name in such a frame. */
     if (!same_id(&frame->to, &to.id) &&
         !(same_id(&frame->to, &core->id) && (offers_cover(&core->offers.wanted, text) ||
                                              offers_cover(&core->offers.withdrawn, text)))) {
@@ -263,14 +275,15 @@ static struct subscription* subscription_for(ph_core* core,
     for (struct entry* at = NULL; (at = table_find(&all->table, hash, at)) != NULL;) {
         struct subscription* const known = CONTAINER_OF(at, struct subscription, entry);
         if (known->id == id && same_id(&known->publisher->id, &frame->from)) {
-            /* The router selected policies by the frame's capability name, so that name must be the
-             * feed's. */
+            /* Drop a frame that names another capability than its feed's. The router selects
+             * policies by that name, so the frame could evade those of the feed's capability. */
             const bool same = length == strlen(known->to.capability) &&
                               memcmp(name, known->to.capability, length) == 0;
             return same ? known : NULL;
         }
     }
-    /* An agent that deregisters has forgotten its feeds, so it could not detect a duplicate. */
+    /* A deregistering agent creates no subscription: it has deleted the old ones, so it could not
+     * tell whether the frame is a duplicate. */
     const bool is_open = !core->ended && core->registration.leave_by == 0;
     struct subscription* const subscription =
         is_name(name, length) && is_open ? new_subscription(core, frame, name, length) : NULL;
@@ -374,7 +387,7 @@ bool subscriptions_frame(ph_core* core, const struct frame* frame) {
     const bool is_probe_frame = (frame->flags & PROBE) != 0;
     if (name == NULL || frame->performative != (is_probe_frame ? INFORM : 0) ||
         (frame->addressing & 15) == TO_ANY) {
-        return false; /* a policy has redirected it, for example */
+        return false; /* not for a subscription, e.g. because a policy has redirected the frame */
     }
     const uint8_t* const status =
         is_probe_frame ? tlv_find(frame->tlvs, frame->tlv_bytes, TLV_STATUS, &bytes) : NULL;
@@ -386,14 +399,15 @@ bool subscriptions_frame(ph_core* core, const struct frame* frame) {
                               tlv_find(frame->tlvs, frame->tlv_bytes, TLV_VOID, &bytes) != NULL);
     struct subscription* const subscription =
         valid ? subscription_for(core, frame, name, length) : NULL;
-    /* Policies were selected by the frame's destination, so it must be this agent or the feed's
-     * capability. */
+    /* Drop the frame unless it is addressed to this agent or to the feed's capability. The router
+     * selects policies by the destination, so another destination could evade them. */
     if (subscription == NULL ||
         (!same_id(&frame->to, &core->id) && !same_id(&frame->to, &subscription->to.id))) {
         return true;
     }
     list_append(&core->subscriptions.by_age, &subscription->by_age);
-    /* Moves the subscription to the end of its publisher's list. */
+    /* The amount stays 1. The call moves the subscription to the most recently active end of its
+     * publisher's list. */
     stock_use(core, subscription, FEED_PLACES, 1);
     subscription->is_retained = false;
     subscription->heard_at = core->now;
@@ -430,8 +444,8 @@ static bool is_publisher_silent(const struct subscription* subscription, uint64_
     return newest == subscription || newest->heard_at < since;
 }
 
-/* Gives up on missing messages after too many reminders. The limit is a count rather than a time,
- * since this process may have been stalled. */
+/* Counts a repeated ACK (reminder), and gives up on the missing messages after too many. The limit
+ * is a count rather than a time, since this process may have been stalled. */
 static void count_reminder(ph_core* core, struct subscription* subscription) {
     const bool is_silent = is_publisher_silent(subscription, subscription->reminded_at);
     subscription->silent_reminders = is_silent ? subscription->silent_reminders + 1 : 0;
