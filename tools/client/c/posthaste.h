@@ -51,7 +51,7 @@ typedef enum ph_error {
     PH_SYSTEM = 103,    /* a system call failed: see errno */
     PH_NO_MEMORY = 104,
     PH_INVALID = 105,     /* no address, or one that does not support this operation */
-    PH_ID_IN_USE = 106,   /* a living agent with another key holds this id */
+    PH_ID_IN_USE = 106,   /* a live agent with another key holds this id */
     PH_IDENTITY = 107,    /* the key file, the secret file or the id cannot be used */
     PH_INTERRUPTED = 108, /* a signal interrupted the call; a request may have arrived */
     PH_FORKED = 109,      /* the agent was opened before fork(), by the parent */
@@ -60,9 +60,9 @@ typedef enum ph_error {
     PH_UNSUPPORTED = 112,       /* the provider's client is too old for ph_to_provider() */
     PH_CANCELLED = 113,         /* the caller has stopped waiting for the reply */
     PH_PENDING = 114,           /* the next part of a reply has not come yet */
-    PH_LIMITED_NO_ANSWER = 115, /* rate-limited until the timeout; it may have arrived */
+    PH_LIMITED_NO_ANSWER = 115, /* rate-limited until timeout; the message may have arrived */
     PH_REVOKED = 116,           /* a changed access rule has ended a request that had arrived */
-    PH_GATE_REFUSED = 117       /* cannot connect to a gate, e.g. a wrong certificate */
+    PH_GATE_REFUSED = 117       /* no connection to a WebSocket gate, e.g. a bad certificate */
 } ph_error;
 
 /* Returns false if no application has received the message, so that a retry is safe. */
@@ -73,14 +73,15 @@ typedef struct ph_id {
     uint8_t bytes[16];
 } ph_id;
 
-/* Where a message goes: an agent, or one of those that have a capability. */
+/* Where a message goes: to one agent by its id, or to providers of a capability. */
 typedef struct ph_address {
     ph_id id;
     uint8_t addressing;
     char capability[101];
 } ph_address;
 
-/* An agent by its UUID, or a capability by its name. With other text, calls return PH_INVALID. */
+/* Addresses an agent by its UUID, or a capability by its name. If the text is neither, calls with
+ * the address return PH_INVALID. */
 ph_address ph_to(const char* agent_or_capability);
 ph_address ph_to_agent(ph_id agent);
 /* Pub/sub: addresses all providers of a capability. Send with PH_ONCE.
@@ -101,7 +102,8 @@ typedef enum ph_strategy {
     PH_LEAST_LOADED /* the less loaded of two random providers */
 } ph_strategy;
 
-/* One provider of a capability: the one that routers choose, or the one with this id. */
+/* Addresses one provider of a capability. With ph_to_any(), routers choose the provider;
+ * ph_to_provider() names it by its id. */
 ph_address ph_to_any(const char* capability, ph_strategy strategy);
 ph_address ph_to_provider(ph_id provider, const char* capability);
 
@@ -118,8 +120,9 @@ typedef enum ph_message_priority {
     PH_MESSAGE_CRITICAL = 10
 } ph_message_priority;
 
-/* Returns `to` with a priority for its messages and requests. Replies inherit the priority. It does
- * not change the order of messages. With any other value, calls return PH_INVALID. */
+/* Returns `to` with a priority for its messages and requests. Replies inherit the priority. A
+ * priority does not change the order of messages. If `priority` is not a named value of
+ * ph_message_priority, calls with the address return PH_INVALID. */
 ph_address ph_with_priority(ph_address to, ph_message_priority priority);
 
 /* A list of headers ends with one whose name is NULL. Names and values may total 16 KiB. */
@@ -130,8 +133,8 @@ typedef struct ph_header {
 
 /* The name of the header that holds a failure's code, such as "closed". See ph_fail_with(). */
 #define PH_CODE_HEADER "code"
-/* A failure has this header if no application has started the request: its provider has closed, or
- * has rejected it after its queue timeout. */
+/* A failure reply has this header if no application has started the request: the provider has
+ * closed, or has rejected the request after its queue timeout. */
 #define PH_UNBEGUN_HEADER "unbegun"
 
 /* When to retry a request at another provider, although the first one may have started it. */
@@ -143,7 +146,7 @@ typedef enum ph_repeat {
 } ph_repeat;
 
 /* By default a request is retried at up to two further providers, and then ends with PH_GONE. This
- * function sets another limit, of up to 254. */
+ * function returns `when` with another limit: `providers` further providers, at most 254. */
 ph_repeat ph_repeat_up_to(ph_repeat when, unsigned providers);
 
 /* Options of one request or message. */
@@ -171,7 +174,7 @@ typedef struct ph_options {
     /* The offers, ending with NULL. Each is NAME, NAME@PRIORITY, NAME*WEIGHT or both, with numbers
      * up to 1000; or a pattern of names with the wildcards *, **, ? and [ ]. */
     const char* const* capabilities;
-    uint32_t lease_ms; /* 0: the router's default */
+    uint32_t lease_ms; /* registration lease, renewed by heartbeats; 0: the router's default */
     uint16_t port;     /* the routers' UDP port; 0: 4747 */
     uint16_t mtu;      /* the network's MTU, 1280 to 9216; 0: discovered, up to 9000 */
 } ph_options;
@@ -210,16 +213,17 @@ typedef struct ph_message {
 
 void ph_free(ph_message* message);
 bool ph_wants_reply(const ph_message* message);
-/* The name of the capability that a message from the library was sent to, also if a pattern covers
- * it. Empty: it was sent to the agent's id. Valid until ph_free(). */
+/* The name of the capability that a received message was sent to, even if the agent offers that
+ * name through a pattern. Empty: the message was sent to the agent's id. Valid until ph_free(). */
 const char* ph_capability(const ph_message* message);
 /* For a pub/sub message: how many messages of the same sender to this capability were missed right
  * before this one. */
 uint64_t ph_missed(const ph_message* message);
-/* The priority with which a message from the library has arrived, after any cap of its tenant. */
+/* The priority with which a received message has arrived, after any priority cap of its tenant. */
 ph_message_priority ph_priority_of(const ph_message* message);
 
-/* A header of a message from the library, valid until ph_free(). NULL: it has no such header. */
+/* The value of a received message's header, valid until ph_free(). NULL: there is no such
+ * header. */
 const char* ph_header_value(const ph_message* message, const char* name);
 /* Iterates over a message's headers. Begin with a header whose name is NULL. False: there are no
  * more. */
@@ -227,7 +231,8 @@ bool ph_next_header(const ph_message* message, ph_header* header);
 
 enum { PH_TRACEPARENT_BYTES = 56 };
 
-/* Writes the W3C trace context of a message from the library. False: none, the text is empty. */
+/* Writes the W3C trace context of a received message to `text`. False: the message has none, and
+ * `text` is empty. */
 bool ph_traceparent(const ph_message* message, char text[PH_TRACEPARENT_BYTES]);
 
 typedef enum ph_flags {
@@ -303,7 +308,8 @@ typedef void ph_serve(void* context, ph_agent* agent, const ph_message* message)
  * one message at a time, regardless of ph_set_slots(). */
 ph_error ph_leave(ph_agent* agent, int timeout_ms, ph_serve* serve, void* context);
 ph_id ph_agent_id(const ph_agent* agent);
-/* The conversation that a name stands for within this agent. No peer can guess it. */
+/* Maps a name to a conversation number for ph_context. The mapping is specific to this agent, and
+ * no peer can guess the number. */
 uint64_t ph_conversation(const ph_agent* agent, const char* name);
 
 /* Sends a request and waits for the reply, which the caller must free with ph_free(). */
@@ -313,7 +319,7 @@ ph_error ph_request(ph_agent* agent,
                     size_t bytes,
                     int timeout_ms,
                     ph_message** answer);
-/* Sends a message of up to 10 MiB without a reply. Waits while 4 MiB are in flight to this
+/* Sends a message of up to 10 MiB that expects no reply. Waits while 4 MiB are in flight to this
  * destination, or 64 MiB in total. */
 ph_error ph_send(ph_agent* agent, ph_address to, const void* data, size_t bytes, ph_flags flags);
 /* Like ph_request() and ph_send(), with a W3C trace context, "00-TRACE-PARENT-FLAGS"; NULL or
@@ -348,8 +354,8 @@ ph_error ph_send_in(ph_agent* agent,
                     const ph_context* context,
                     ph_flags flags);
 /* Requests a streamed reply. The provider waits while the caller does not take the parts. The
- * timeout covers all parts. A request is not retried after its first part. The call waits for room
- * like ph_send(). */
+ * timeout covers all parts. A request is not retried after its first part. Like ph_send(), the call
+ * waits while too many bytes are in flight. */
 typedef struct ph_stream ph_stream;
 ph_error ph_request_stream(ph_agent* agent,
                            ph_address to,
@@ -371,7 +377,7 @@ void ph_close_stream(ph_stream* stream);
 size_t ph_stream_parts(const ph_stream* stream);
 
 typedef enum ph_progress {
-    PH_PROGRESS_UNKNOWN, /* not a timeout, or the provider has not reported it */
+    PH_PROGRESS_UNKNOWN, /* not a timeout, or the provider has not reported the progress */
     PH_PROGRESS_QUEUED,
     PH_PROGRESS_RUNNING
 } ph_progress;
@@ -383,8 +389,9 @@ ph_progress ph_last_progress(void);
 /* The capability of this thread's last failed ph_request*() or ph_next_part*() call. Empty: the
  * request was for an agent's id. The thread's next failed call overwrites the text. */
 const char* ph_last_capability(void);
-/* The agent that failed that request, or else the last one that it is known to have been sent to.
- * All zero: unknown, because no provider of the capability has responded. */
+/* For this thread's last failed ph_request*() or ph_next_part*() call: the agent that failed the
+ * request, or else the last agent that the request is known to have been sent to. All zero:
+ * unknown, because no provider of the capability has responded. */
 ph_id ph_last_provider(void);
 
 typedef struct ph_gathered {
@@ -458,8 +465,8 @@ ph_error ph_reply_part(ph_agent* agent,
                        const void* data,
                        size_t bytes,
                        const ph_header* headers);
-/* For how long the caller of a request from ph_receive() will still wait. 0: it has given up, and a
- * reply is dropped. -1: that is not known. */
+/* How much longer the caller of a request from ph_receive() will wait for the reply. 0: the caller
+ * has given up, and a reply is dropped. -1: the time is not known. */
 int ph_remaining_ms(const ph_message* request);
 /* Replies to a request with an error text. ph_fail_with() adds a code for the caller's application,
  * which finds it in the header PH_CODE_HEADER. */
@@ -468,16 +475,17 @@ ph_error ph_fail_with(ph_agent* agent,
                       const ph_message* request,
                       const char* reason,
                       const char* code);
-/* A descriptor that is readable while messages wait. -1 in a child of fork(), or see errno.
- * With edge-triggered polling, call ph_receive(agent, 0) until it returns NULL. After
- * ph_set_slots() or ph_hand_over(), a request may leave the queue after it has made the descriptor
- * readable, so always receive with a timeout of 0. */
+/* A file descriptor that is readable while messages wait. Returns -1 in a child of fork(), or after
+ * a failure: see errno. With edge-triggered polling, call ph_receive(agent, 0) until it returns
+ * NULL. After ph_set_slots() or ph_hand_over(), a request may leave the queue after it has made the
+ * descriptor readable, so always receive with a timeout of 0. */
 int ph_fd(const ph_agent* agent);
 
 /* Adds an offer, written as in ph_options, or changes its priority and weight. Waits until the
  * router has applied it; other routers of a cluster learn of it later. If the router refuses, the
  * agent keeps the offers that it had. After PH_NO_ANSWER or PH_INTERRUPTED the change is still made
- * when a router responds. It also waits while routers refuse the agent itself. */
+ * when a router responds. The call also keeps waiting while routers refuse to register the
+ * agent. */
 ph_error ph_offer(ph_agent* agent, const char* capability, int timeout_ms);
 /* Withdraws one offer, by its name or pattern, and waits like ph_offer(). Messages that have
  * arrived are kept; later ones go to other providers. PH_UNKNOWN_CAPABILITY: the agent has no such
@@ -515,8 +523,9 @@ ph_error ph_tenant_of(ph_agent* agent, ph_id of, int timeout_ms, char name[PH_TE
 ph_state ph_agent_state(ph_agent* agent);
 typedef void ph_state_changed(void* context, ph_state state, ph_error cause);
 /* Starts a thread that calls `changed` with the current state, and then with each change. The
- * function may use the agent, but must not call ph_close(), which waits for it. If it falls behind
- * by 16 changes, the oldest are left out. PH_INVALID: the agent has such a function already. */
+ * callback may use the agent, but must not call ph_close(), which waits for the callback. If the
+ * callback falls behind by 16 changes, the oldest are left out. PH_INVALID: the agent already has a
+ * state callback. */
 ph_error ph_on_state(ph_agent* agent, ph_state_changed* changed, void* context);
 
 /* --- the protocol without sockets: datagrams and the time go in, datagrams come out --- */
@@ -532,8 +541,8 @@ typedef struct ph_event {
     ph_message* message; /* PH_MESSAGE, PH_ANSWER; the caller frees it */
 } ph_event;
 
-/* Creates a core. Times are in microseconds of any clock that does not jump. `routers`: how many
- * there are. NULL: no memory, or an option is wrong. */
+/* Creates a core. Times are in microseconds of any clock that does not jump. `routers` is the
+ * number of routers that the agent can use. NULL: no memory, or an option is wrong. */
 ph_core* ph_core_new(const ph_options* options, unsigned routers, uint64_t now);
 /* Like ph_core_new(), with an identity, which may be NULL. ph_core_input() may block on file I/O,
  * because it rereads the secret file for each registration. */
@@ -551,8 +560,8 @@ bool ph_core_input(ph_core* core, const void* datagram, size_t bytes, uint64_t n
  * request's deadline is correct. */
 bool ph_core_input_late(
     ph_core* core, const void* datagram, size_t bytes, uint64_t came_at, uint64_t now);
-/* Runs the timers that are due. Call it after the other functions, and at the time that it
- * returns. */
+/* Runs the timers that are due, and returns the time of the next one. Call it at that time, and
+ * after each use of the other ph_core functions. */
 uint64_t ph_core_due(ph_core* core, uint64_t now);
 /* Gets the next datagram to send, valid until another function is called, and the index of its
  * router. Returns its length, or 0 if there is none. While the agent changes routers, messages go
@@ -565,8 +574,9 @@ size_t ph_core_output(ph_core* core, const uint8_t** datagram);
 unsigned ph_core_router(const ph_core* core);
 /* Takes the next event. Returns false if there is none. */
 bool ph_core_event(ph_core* core, ph_event* event);
-/* Sends a request, whose reply is an event; after `timeout` it is PH_NO_ANSWER. Returns its ticket;
- * 0: too large, no address, or no memory. */
+/* Sends a request. The reply is a PH_ANSWER event, whose error is PH_NO_ANSWER after `timeout`
+ * microseconds. Returns a ticket, the number that identifies the request in its event. 0: too
+ * large, no address, or no memory. */
 uint64_t ph_core_request(ph_core* core,
                          const ph_address* to,
                          const void* data,
@@ -665,7 +675,8 @@ ph_error ph_core_reply_part(ph_core* core,
                             const ph_header* headers,
                             uint64_t now);
 bool ph_core_has_room(const ph_core* core, const ph_message* request);
-/* Until when the caller of a request waits. 0: it has given up. UINT64_MAX: that is not known. */
+/* The time, on the core's clock, until which the caller of a request waits for the reply. 0: the
+ * caller has given up. UINT64_MAX: the time is not known. */
 uint64_t ph_core_deadline(const ph_message* request);
 /* See ph_offer(), ph_withdraw() and ph_drain(). After PH_OK, the event PH_CHANGED has the router's
  * response to all changes since the previous PH_CHANGED. */
@@ -674,14 +685,16 @@ ph_error ph_core_withdraw(ph_core* core, const char* capability, uint64_t now);
 ph_error ph_core_drain(ph_core* core, uint64_t now);
 /* See ph_hand_over(). The event PH_CHANGED follows as for ph_core_drain(). */
 ph_error ph_core_hand_over(ph_core* core, uint64_t now);
-/* See ph_set_slots(). A reply frees a slot, so take the events again after it. */
+/* See ph_set_slots(). A reply frees a handler slot, so call ph_core_event() again after
+ * replying. */
 void ph_core_set_slots(ph_core* core, unsigned slots);
 /* See ph_set_queue_timeout(). In microseconds; 0: no limit. */
 void ph_core_set_queue_timeout(ph_core* core, uint64_t timeout);
 ph_error ph_core_set_load(ph_core* core, unsigned per_mille, uint32_t queued);
 /* Returns a ticket like ph_core_request(). The data of the reply are an array of ph_provider. */
 uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeout, uint64_t now);
-/* See ph_tenant_of(). Returns a ticket, too. The data of the reply are the name, without a NUL. */
+/* See ph_tenant_of(). Returns a ticket like ph_core_request(). The data of the reply are the
+ * tenant's name, without a NUL. */
 uint64_t ph_core_tenant_of(ph_core* core, ph_id of, uint64_t timeout, uint64_t now);
 /* See ph_agent_missed(). */
 uint64_t ph_core_missed(const ph_core* core);
@@ -691,12 +704,14 @@ uint64_t ph_core_outages(const ph_core* core);
  * pub/sub messages not sent yet. It is also nonzero while a subscriber has yet to confirm pub/sub
  * messages. The ACK of a quick reply may take a second. */
 size_t ph_core_unreported(const ph_core* core);
-/* The first error of an acknowledged message since the last call. */
+/* Returns the first error of an acknowledged message (see PH_ACKNOWLEDGE) or a pub/sub message
+ * since the last call. PH_OK: there was none. */
 ph_error ph_core_failure(ph_core* core);
 /* Deregisters. The event PH_ENDED follows. */
 void ph_core_end(ph_core* core, uint64_t now);
 /* Stops accepting messages, and deregisters when those in flight have arrived, or after the
- * timeout. If that takes over 1 s, the agent's own requests end, and it drains. */
+ * timeout. If the wait exceeds 1 s, the agent's own pending requests end, and the agent drains as
+ * with ph_core_drain(). */
 void ph_core_finish(ph_core* core, uint64_t timeout, uint64_t now);
 
 /* --- keys, with which an application proves its id to other agents --- */
@@ -723,7 +738,8 @@ enum {
     PH_SECRET_MAX = 256
 };
 
-/* Each function writes its result to `to`. False: failed. A core without a key uses only random. */
+/* The cryptographic functions that a core calls. Each writes its result to `to`, and returns false
+ * if it fails. A core without a key uses only `random`. */
 typedef struct ph_crypto {
     /* Writes up to 256 unpredictable bytes. */
     bool (*random)(void* context, void* to, size_t bytes);
@@ -749,10 +765,12 @@ typedef struct ph_crypto {
  * the core. */
 typedef struct ph_host {
     ph_crypto crypto;
-    /* Without a key, the agent proves nothing, and routers that want proofs refuse it. */
+    /* The agent's key. Without one, the agent cannot prove its identity, and routers that require
+     * proof refuse it. */
     const ph_key* key;
     /* Writes the tenant's secret and returns its length. It is called at the start, and for each
-     * registration. 0: failed; after the start, the previous secret is used. It needs a key. */
+     * registration. 0: failed; after the start, the previous secret is then used. If this callback
+     * is set, `key` must be set too. */
     size_t (*secret)(void* context, char secret[PH_SECRET_MAX]);
     void (*notify)(void* context, ph_error what, const char* text); /* see ph_identity */
     /* Called once: by ph_core_delete(), or when ph_core_new_with() fails. */
@@ -760,8 +778,8 @@ typedef struct ph_host {
     void* context;
 } ph_host;
 
-/* Like ph_core_new(), and copies the host and its key. The id of `options`, if all zero, becomes
- * the id of the key, or else a new one. */
+/* Like ph_core_new(), with the key and callbacks of `host`. Copies `host` and its key. If the id in
+ * `options` is all zero, the agent gets the id of the key, or without a key a new id. */
 ph_core* ph_core_new_with(const ph_options* options,
                           const ph_host* host,
                           unsigned routers,
@@ -781,7 +799,7 @@ ph_sockets* ph_sockets_open(const char* routers,
 /* Deletes the core too. To deregister, call ph_core_end() first and await PH_ENDED. */
 void ph_sockets_close(ph_sockets* sockets);
 /* Returns the core, whose times are those of CLOCK_MONOTONIC. Leave its input, output and
- * ph_core_due() to the two functions below. */
+ * ph_core_due() to ph_sockets_read() and ph_sockets_work(). */
 ph_core* ph_sockets_core(ph_sockets* sockets);
 /* When this descriptor is readable, call ph_sockets_read() and then ph_sockets_work(). On Linux,
  * polling may be edge-triggered: a read that leaves input behind raises a new event. */
@@ -797,8 +815,8 @@ uint64_t ph_sockets_work(ph_sockets* sockets);
 typedef struct ph_datagram {
     ph_id peer; /* the destination when sending, the sender when receiving */
     uint64_t conversation;
-    /* The datagram is from the agent that did not start the conversation. Access rules let it pass
-     * like a reply, so a receiver must not mistake it for a caller's datagram. */
+    /* True if the datagram is from the agent that did not start the conversation. Access rules let
+     * it pass like a reply, so a receiver must not mistake it for a caller's datagram. */
     bool answers;
     const uint8_t* data;
     size_t bytes;
@@ -819,10 +837,11 @@ typedef struct ph_refusal {
     size_t bytes_max; /* with PH_TOO_LARGE: the longest datagram that would have passed; else 0 */
 } ph_refusal;
 
-/* The core calls these while it takes input. They may send datagrams. */
+/* Callbacks that the core calls while it processes input. They may send datagrams. */
 typedef struct ph_datagram_receiver {
     void (*datagram)(void* context, const ph_datagram* datagram);
-    /* Called also for conversations that the application does not know. */
+    /* Gets a router's error for a sent frame, even if the application does not know the frame's
+     * conversation. */
     void (*refusal)(void* context, const ph_refusal* refusal);
     void* context;
 } ph_datagram_receiver;
@@ -830,10 +849,11 @@ typedef struct ph_datagram_receiver {
 /* Sets the callbacks for datagrams. Without them, datagrams with `answers` set are dropped, and
  * others arrive as messages. */
 void ph_core_receive_datagrams(ph_core* core, const ph_datagram_receiver* receiver);
-/* Sends one frame once. PH_TOO_LARGE: it exceeds the MTU of ph_options. The path may take less. */
+/* Sends one frame, without retransmission. PH_TOO_LARGE: it exceeds the MTU of ph_options. The path
+ * to the destination may have a lower limit: see ph_core_datagram_bytes(). */
 ph_error ph_core_send_datagram(ph_core* core, const ph_datagram* datagram, uint64_t now);
-/* The longest datagram that the path to an agent is known to take. While long datagrams are sent,
- * the core probes the path, so the value may rise and fall. */
+/* The length of the longest datagram that is known to pass the path to an agent. While long
+ * datagrams are sent, the core probes the path MTU, so the value may rise and fall. */
 size_t ph_core_datagram_bytes(ph_core* core, ph_id to);
 /* Returns the time until which the application should hold back datagrams, because a rate limit
  * applies or the socket is full. */

@@ -46,7 +46,7 @@ ph_core* ph_core_new_with(const ph_options* options,
         return NULL;
     }
     core->own = random_id(core);
-    next_ticket(core); /* draws the first ticket */
+    next_ticket(core); /* initializes coming_ticket, the id of the first message or request */
     core->seed = random_id(core);
     core->incarnation = (uint32_t)(random_id(core) % UINT32_MAX) + 1;
     core->now = core->served_at = now;
@@ -110,7 +110,8 @@ void ph_core_delete(ph_core* core) {
     free(core);
 }
 
-/* Ends all calls if the registration has just ended. */
+/* If the registration has just reached a final state, fails everything in progress and emits
+ * PH_STATE. `before` is the previous state. */
 static void follow_registration(ph_core* core, ph_state before) {
     const struct registration* const r = &core->registration;
     if (before < PH_REFUSED && r->state >= PH_REFUSED) {
@@ -188,7 +189,9 @@ bool ph_core_input(ph_core* core, const void* datagram, size_t bytes, uint64_t n
 
 static void take_message(ph_core* core, const struct frame* frame, uint64_t came_at) {
     if (frame->addressing == TO_AGENT && !same_id(&frame->to, &core->id)) {
-        return; /* meant for an earlier user of this address and port that is still registered */
+        /* The frame is for an agent that used this IP address and port earlier, and is still
+         * registered. */
+        return;
     }
     core->registration.schedule.had_work = true;
     core->registration.slow_link.message_at = came_at;
@@ -256,7 +259,9 @@ static bool take_from_router(ph_core* core, const struct frame* frame) {
         errors_frame(core, frame);
         datagrams_error(core, frame);
         if (frame->performative == PH_UNAUTHORISED && (frame->flags & FINAL) == 0) {
-            registration_check(core, now); /* perhaps the router has started anew */
+            /* The router may have restarted and lost this agent's registration: check with a
+             * heartbeat. */
+            registration_check(core, now);
         } else if ((frame->flags & UNSETTLED) != 0) {
             registration_check_routes(core, now);
         }
@@ -321,7 +326,8 @@ uint64_t ph_core_due(ph_core* core, uint64_t now) {
     if (core->quotas.contended) {
         tenants_due(core);
     }
-    if (core->queries != NULL) { /* queries that end may start probes and requests */
+    /* First finish queries to the router, whose results may start probes and requests below. */
+    if (core->queries != NULL) {
         queries_due(core, now);
     }
     serve_paced_flows(core);
@@ -332,7 +338,8 @@ uint64_t ph_core_due(ph_core* core, uint64_t now) {
     next = min_u64(next, recalls_due(core));
     next = min_u64(next, handover_due(core));
     next = min_u64(next, min_u64(feeds_due(core), subscriptions_due(core)));
-    if (core->queries != NULL) { /* deliveries may have started new queries */
+    /* The steps above may have started new queries to the router. */
+    if (core->queries != NULL) {
         next = min_u64(next, queries_due(core, now));
     }
     if (core->gatherings.replies.first != NULL) {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* The protocol of an agent, for the layers above it. */
+/* Internal interface of the protocol core, for the host code and the language bindings. */
 #pragma once
 
 #include "protocol/arrivals/arrivals.h"
@@ -14,6 +14,6 @@
 
 /* Ends the agent at once. Sends one deregister, and awaits no response. */
 void core_abort(ph_core* core, uint64_t now);
-/* Call this when the host could not connect to this router's gate. With `is_refusal`, the failure
- * is handled like a refusal by the router. */
+/* Call this when the host could not connect to the WebSocket gate of the router with this index.
+ * With `is_refusal`, the failure is handled like a refusal by the router. */
 void core_no_connection(ph_core* core, unsigned router, bool is_refusal);

@@ -4,18 +4,22 @@
 /* Time limit for opening a connection. */
 static const uint64_t kOpening = 10000 * MS;
 static const uint64_t kPauseFirst = 25 * MS, kPauseMax = 500 * MS, kAfterRefusal = 1500 * MS;
-/* A silent router is no reason to reconnect, but a gate that does not respond to a ping is. */
+/* If nothing arrives for kPingAfter after a request to the router, the WebSocket gate is pinged.
+ * After kSilentAfter the connection is given up. The ping keeps a silent router behind a working
+ * gate from causing a reconnect. */
 static const uint64_t kPingAfter = 1000 * MS, kSilentAfter = 5000 * MS;
-/* An unused connection stays open for the length of the default lease. If the agent has moved and
- * its old router does not know that, the router would interpret the close as the agent's exit. */
+/* An unused connection stays open for the length of the default lease. If the agent has moved to
+ * another router and the old one does not know that, the old router would interpret the close as
+ * the agent's exit. */
 static const uint64_t kKeepUnused = 30000 * MS;
-/* Backoff starts after attempts have failed for kBackoffAfter. Without it, a refused client would
- * reconnect twice per second for ever. */
+/* Once connection attempts have failed for kBackoffAfter, the pause between them grows, up to
+ * kBackoffMax. Otherwise a refused client would reconnect twice per second for ever. */
 static const uint64_t kBackoffAfter = 5000 * MS, kBackoffMax = 11000 * MS;
 static const uint64_t kRestartMax = 30000 * MS;
 
-/* The minimum pause after a failure. It grows with the time for which attempts have failed. Streams
- * can still resume until the lease expires, so a pause never extends beyond that expiry. */
+/* The minimum pause before the next connection attempt. It grows with the time for which attempts
+ * have failed. Until the agent's lease expires, its open streams can still resume, so a pause
+ * never extends beyond that expiry. */
 static uint64_t backoff(const struct redial* redial,
                         const ph_core* core,
                         enum redial_failure failure) {
@@ -67,7 +71,9 @@ enum redial_step redial_next(struct redial* redial, ph_core* core, unsigned rout
         *due = min_u64(*due, at);
         return REDIAL_WAIT;
     }
-    if (step == REDIAL_PING) { /* time the ping from now, since the process may have stalled */
+    /* Start the ping's timeout now rather than when the ping was due, since the process may have
+     * stalled. */
+    if (step == REDIAL_PING) {
         redial->has_pinged = true;
         redial->asked_at = now - kPingAfter;
     } else if (step == REDIAL_CONNECT) {
@@ -116,7 +122,8 @@ void redial_ended(struct redial* redial,
     redial->at = now + jitter(core, max_u64(pause, backoff(redial, core, failure)));
     redial->state = NOT_CONNECTED;
     if (was_open) {
-        return; /* the next attempt tells whether the gate is gone */
+        /* An open connection has ended. Report a failure only if reconnecting fails too. */
+        return;
     }
     uint64_t hash = 1;
     for (const char* at = cause; *at != 0; ++at) {

@@ -104,9 +104,9 @@ bool arrival_admit(ph_core* core, struct arrival* arrival) {
     if (code == PH_OK && is_out_of_order(arrival) && !orders_have_room(core, arrival)) {
         code = OVERLOADED;
     }
-    /* After a withdrawal or while closing, keep the conversation at this agent as long as one of
-     * its earlier requests is queued. Otherwise this message could overtake that request at another
-     * provider. */
+    /* The agent has withdrawn the offer or is closing, but an earlier request of the conversation
+     * is still queued here. Refuse with OVERLOADED, so that the sender retries at this agent. At
+     * another provider, this message could overtake that request. */
     if ((code == PH_UNKNOWN_CAPABILITY || code == DRAINING) && arrival->order != NULL &&
         has_queued_ordered_job(core, arrival->order)) {
         code = OVERLOADED;
@@ -121,7 +121,7 @@ bool arrival_admit(ph_core* core, struct arrival* arrival) {
  * inbox_accept() fails. */
 static bool accept_in_order(ph_core* core, struct arrival* arrival) {
     if (arrival->order != NULL && arrival_is_known(core, &arrival->frame, arrival->hash)) {
-        ph_free(arrival->message); /* already delivered in an earlier sequence */
+        ph_free(arrival->message); /* delivered before the sender started a new sequence */
     } else if (inbox_accept(core, arrival)) {
         seen_add(core, arrival->hash);
         arrival->sender->last_seen[arrival->sender->seen_count++ % LAST_SEEN] = arrival->hash;

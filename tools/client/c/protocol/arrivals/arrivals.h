@@ -8,12 +8,14 @@
 bool seen_before(const ph_core* core, uint64_t hash);
 /* Prefetches the table entries that seen_before() will read for a datagram. */
 void seen_prefetch(const ph_core* core, const uint8_t* datagram, size_t bytes);
-/* Like seen_prefetch(), for a parsed frame. A busy agent's tables do not fit the CPU cache. */
+/* Like seen_prefetch(), for a parsed frame. Prefetching helps because a busy agent's tables for
+ * duplicate detection do not fit the CPU cache. */
 void seen_prefetch_key(const ph_core* core, const struct frame* frame);
 void seen_add(ph_core* core, uint64_t hash);
 
-/* The hash of a message's fence: an entry in the seen table that blocks late copies of the message.
- * Copies addressed to a capability are not accepted; those to this agent's id still are. */
+/* Derives the hash of a message's fence from the message's hash. A fence is an entry in the
+ * duplicate detection table that blocks late copies of a message that may go to another provider.
+ * It blocks only copies addressed to a capability, not those addressed to this agent's id. */
 static inline uint64_t fence_of(uint64_t hash) {
     return hash_add(hash, 1) | 1;
 }
@@ -25,14 +27,16 @@ static inline size_t arrival_bytes(const struct arrival* arrival) {
 }
 
 /* --- ordering.c --- */
-/* Finds or creates the receive state of the sequence with the id `run`, and skips its messages
- * below `floor`, which the sender no longer waits for. Returns NULL if memory runs out. */
+/* Finds or creates the receive state of a sequence: consecutively numbered messages that are
+ * delivered in order. `run` is the sequence's id. Skips the messages numbered below `floor`, which
+ * the sender no longer waits for. Returns NULL if memory runs out. */
 struct order* order_get(ph_core* core, const struct frame* frame, uint32_t run, uint32_t floor);
 bool order_holds(ph_core* core, const struct order* order, uint32_t seq);
 bool orders_have_room(ph_core* core, const struct arrival* arrival);
 /* Buffers an out-of-order message, and takes ownership of it. Returns false if memory runs out. */
 bool order_hold(ph_core* core, const struct arrival* arrival);
-/* Removes the next message of the sequence from the buffer. Returns false if it has not arrived. */
+/* Moves the sequence's next message from the out-of-order buffer to `arrival`. Returns false if
+ * that message has not arrived. */
 bool order_take(ph_core* core, struct order* order, struct arrival* arrival);
 /* Drops a sequence's out-of-order messages. Their sender still has them, and retransmits them. */
 void order_drop(ph_core* core, struct order* order);
@@ -42,7 +46,8 @@ void orders_close(ph_core* core);
 /* --- inbox.c --- */
 /* Whether the frame is for a withdrawn capability, and its sender can try another provider. */
 bool is_for_withdrawn_offer(ph_core* core, const struct frame* frame);
-/* Returns the error code with which to refuse the message, or PH_OK. Sets arrival->name. */
+/* Returns the error code with which to refuse the message, or PH_OK. Sets arrival->name to the name
+ * of the capability that the message is for. */
 ph_error inbox_refusal(ph_core* core, struct arrival* arrival);
 /* Copies the payload into arrival->message, unless that exists. Returns false if memory runs
  * out. */
@@ -55,10 +60,12 @@ bool inbox_accept(ph_core* core, struct arrival* arrival);
 /* Whether the message is a duplicate of one that was already accepted. */
 bool arrival_is_known(ph_core* core, const struct frame* frame, uint64_t hash);
 void acknowledge_taken(ph_core* core, const struct arrival* arrival, uint64_t wait);
-/* After a registration, acknowledges again the recent messages that came through a capability.
- * Their first ACKs may be lost, and retransmissions may now reach other providers. */
+/* After a registration, acknowledges again the recent messages that were addressed to a capability.
+ * Their first ACKs may have been lost, and routers may now pass the retransmissions to other
+ * providers. */
 void ack_chosen_again(ph_core* core);
-/* Whether a new message is admitted. If not, an ACK tells the sender why. */
+/* Decides whether to accept a message that is not a duplicate. If not, refuses it and returns
+ * false. */
 bool arrival_admit(ph_core* core, struct arrival* arrival);
 void arrival_refuse(ph_core* core, const struct frame* frame, ph_error code);
 /* Delivers the buffered messages that are now in order, even if the inbox is full by now. */
@@ -71,8 +78,8 @@ void arrival_complete(ph_core* core, struct arrival* arrival);
 void transfer_fragment(ph_core* core, struct arrival* arrival);
 struct transfer* transfer_find(ph_core* core, const struct frame* frame, uint64_t hash);
 void transfer_end(ph_core* core, struct transfer* transfer);
-/* Drops expired reassemblies, and asks basic senders for missing fragments. Returns when to call it
- * next. */
+/* Drops expired reassemblies, and asks senders without the EXTENDED flag for missing fragments.
+ * Returns the time at which to call it next. */
 uint64_t transfers_due(ph_core* core);
 
 /* --- receiving.c --- */

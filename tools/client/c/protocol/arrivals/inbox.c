@@ -13,7 +13,8 @@ static bool is_from(const struct delivery* request, const ph_id* agent) {
     return request->path != NULL && is_direct(request) && same_id(&request->path->id, agent);
 }
 
-/* The outstanding request with these ids to which `from` may reply, or NULL. */
+/* The outstanding request with this conversation and message number, or NULL. Also NULL if `from`
+ * is not an agent that may reply to that request. */
 static struct delivery* request_for(ph_core* core,
                                     const ph_id* from,
                                     uint64_t conversation,
@@ -32,7 +33,8 @@ static struct delivery* request_for(ph_core* core,
     return at;
 }
 
-/* The outstanding request to whose streamed reply this part belongs, or NULL. */
+/* Finds the outstanding request for a part of a streamed reply. NULL if no request accepts the
+ * part. */
 static struct delivery* stream_for(ph_core* core, const struct arrival* part) {
     const struct frame* const frame = &part->frame;
     struct delivery* const request =
@@ -56,9 +58,10 @@ bool is_for_withdrawn_offer(ph_core* core, const struct frame* frame) {
 }
 
 /* Whether to accept a frame for a capability that the agent does not offer. Usually the frame was
- * meant for an earlier user of the port. It is accepted if the agent is static (its offers are in
- * the router's configuration), or if the sender lacks the EXTENDED flag and so cannot act on a
- * refusal. A language binding never accepts such a frame, because it has no handler for it. */
+ * meant for an agent that used this UDP port earlier. It is accepted if this agent is static (its
+ * offers are in the router's configuration), or if the sender lacks the EXTENDED flag and so cannot
+ * act on a refusal. A language binding never accepts such a frame, because it has no handler for
+ * it. */
 static bool accepts_unoffered(const ph_core* core, const struct frame* frame) {
     const struct registration* const own = &core->registration;
     const bool is_static = own->state != PH_NEW && own->schedule.lease == NEVER;
@@ -69,7 +72,7 @@ ph_error inbox_refusal(ph_core* core, struct arrival* arrival) {
     struct frame* const frame = &arrival->frame;
     if (is_reply(frame->performative) && (frame->flags & PACKED) == 0) {
         if ((frame->flags & PART) == 0) {
-            return PH_OK; /* a final reply is never refused */
+            return PH_OK; /* a whole reply, unlike a part of a streamed one, is never refused */
         }
         const struct delivery* const request = stream_for(core, arrival);
         return request != NULL ? stream_refusal(request->stream, frame) : SUPERSEDED;
@@ -79,7 +82,8 @@ ph_error inbox_refusal(ph_core* core, struct arrival* arrival) {
         return DRAINING;
     }
     if (frame->addressing == TO_PROVIDER && arrival->order == NULL && core->offers.draining) {
-        return DRAINING; /* the messages of an unordered batch are new conversations */
+        /* A batch outside any sequence starts new conversations, which a draining agent refuses. */
+        return DRAINING;
     }
     if (arrival->message == NULL && (arrival->name = offers_name_of(core, frame)) == NULL) {
         arrival->name = "";
@@ -114,8 +118,8 @@ bool arrival_keep(struct arrival* arrival) {
     return true;
 }
 
-/* Passes a reply to its request, or drops it, and returns 0. A message for the application is
- * appended to `list` instead, and 1 is returned. */
+/* Passes a reply to the request that waits for it, or frees it if none does, and returns 0. Appends
+ * any other message to `list`, for the application, and returns 1. */
 static unsigned sort_message(ph_core* core, ph_message* message, struct stored_list* list) {
     struct delivery* const request =
         request_for(core, &message->from, message->conversation, message->number);
@@ -152,8 +156,9 @@ static void accept_part(ph_core* core, const struct arrival* part) {
     stream_add(core, request->stream, part->message);
 }
 
-/* Detects duplicates per record, because the sender may split a batch for a capability and resend
- * its messages in other frames. */
+/* Whether a message of a batch is new; if so, records it as seen. Each message is checked
+ * separately, because the sender may split a batch for a capability and resend its messages in
+ * other frames. */
 static bool is_new_record(ph_core* core, const ph_message* message) {
     const uint64_t hash = hash_key(core, &message->from, message->conversation, message->number);
     if (seen_before(core, hash)) {
@@ -190,7 +195,9 @@ static bool accept_batch(ph_core* core, const struct arrival* batch) {
         }
         message_in(block, index++, &one, record.data, record.bytes);
     }
-    if (batch->message != NULL) { /* a held or reassembled frame no longer has its TLVs */
+    /* A buffered or reassembled batch has lost its TLVs, so take the trace context from the stored
+     * copy. */
+    if (batch->message != NULL) {
         block->trace = block_of(batch->message)->trace;
     }
     struct stored_list kept = {NULL, NULL};
@@ -229,9 +236,10 @@ static bool add_job(ph_core* core, struct arrival* request) {
     return job != NULL;
 }
 
-/* A request without the EXTENDED flag needs a job record only for the queue timeout, or to pass its
- * priority on to the reply. A language binding adds its own job. If memory runs out, the request is
- * delivered without a job. */
+/* Adds a job (the provider's record of a request) for a request without the EXTENDED flag. The job
+ * is needed only for the queue timeout, or to pass the request's priority on to the reply; for the
+ * priority, a language binding adds its own job. If memory runs out, the request is delivered
+ * without a job. */
 static void add_basic_job(ph_core* core, const struct arrival* request) {
     const struct frame* const frame = &request->frame;
     const bool is_timed = core->queue_timeout.limit != 0;

@@ -6,7 +6,9 @@
 #include "protocol/common/common.h"
 
 enum {
-    ORDERS_MAX = 65536, /* sequences tracked; beyond that, the longest idle one is forgotten */
+    /* Limit on tracked message sequences. Beyond it, the sequence that has been idle longest is
+     * forgotten. */
+    ORDERS_MAX = 65536,
     OUT_OF_ORDER_BYTES_MAX = 32 << 20,
 };
 
@@ -14,7 +16,8 @@ struct out_of_order_message {
     struct entry entry;
     struct link link;
     struct arrival arrival;
-    size_t weight; /* bytes charged to the quota, including the cost of unpacking a batch */
+    /* Bytes charged to the sender's quota, including the cost of unpacking a batch. */
+    size_t weight;
 };
 
 static uint64_t hash_seq(const struct order* order, uint32_t seq) {

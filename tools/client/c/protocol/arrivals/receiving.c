@@ -9,7 +9,9 @@
 #include "protocol/registration/registration.h"
 #include "protocol/transport/transport.h"
 
-static const uint64_t kLate = 50 * MS; /* a frame this old has been queued in the socket */
+/* A frame that is processed more than this long after it arrived counts as delayed in the socket,
+ * so the agent's lease may have expired meanwhile. */
+static const uint64_t kLate = 50 * MS;
 
 void arrivals_open(struct arrivals* all) {
     list_clear(&all->transfers_by_age);
@@ -30,8 +32,9 @@ static bool was_returned(ph_core* core, const struct frame* request) {
     return job != NULL && job->returned;
 }
 
-/* Whether the request belongs to a conversation and was handed over to another provider. Such a
- * request keeps its ids, and a router may still select this agent for it. */
+/* Whether this agent has handed the request, which is part of a named conversation, over to another
+ * provider. The request keeps its conversation and message number, and a router may still deliver
+ * it here. */
 static bool was_handed_over(ph_core* core, const struct frame* request) {
     const struct job* const job =
         core->handover.is_active
@@ -54,8 +57,8 @@ static void probe(ph_core* core, struct arrival* arrival) {
     }
     if (has_signal) {
         if (signal.kind == RECALL_DONE) {
-            /* The recalled request's job will no longer block a late copy of the request, so the
-             * seen table must. */
+            /* The caller has finished withdrawing a request from this agent. Mark the request as
+             * seen, because its job record will no longer block a late copy. */
             seen_add(core, hash_key(core, &frame->from, signal.conversation, signal.number));
         }
         backlog_probed(core, arrival->sender, frame, &signal);
@@ -67,7 +70,8 @@ static void probe(ph_core* core, struct arrival* arrival) {
         return;
     }
     if (frame->bytes < PROBE_BYTES) {
-        /* An empty probe selects a provider, or is a ping. */
+        /* A probe without a command is a ping or, if addressed to a capability, lets the router
+         * select a provider for the sender. */
         if (((core->closing || core->leaving) && !same_id(&frame->to, &core->id)) ||
             is_for_withdrawn_offer(core, frame)) {
             arrival_refuse(core, frame, DRAINING);
@@ -119,8 +123,9 @@ static bool read_position(struct arrival* arrival) {
     return arrival->index < arrival->count && frame->bytes != 0;
 }
 
-/* Reads TLV_PART and TLV_ORDER. Returns false if the frame needs no further handling, for example
- * as a duplicate or after a refusal. */
+/* Reads TLV_PART (for a streamed reply) and TLV_ORDER (the sequence number) into `arrival`. Returns
+ * false if the frame needs no further handling, for example because it is a duplicate or was
+ * refused. */
 static bool find_seq(ph_core* core, struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
     const uint8_t* value = header_tlv(frame, TLV_PART, PART_BYTES);
@@ -164,9 +169,9 @@ static bool find_seq(ph_core* core, struct arrival* arrival) {
     return true;
 }
 
-/* Accepts a frame that requests no ACK. Only pub/sub frames are checked for duplicates: if a policy
- * redirects a message to this agent, the subscribers never get it, so the publisher retransmits
- * it. */
+/* Accepts a frame that requests no ACK. Only pub/sub frames are checked for duplicates. They can
+ * repeat if a policy redirects them to this agent: the subscribers then never get them, so the
+ * publisher retransmits them. */
 static void take_unacknowledged(ph_core* core, struct arrival* arrival) {
     const struct frame* const frame = &arrival->frame;
     const bool of_feed = (frame->flags & PART) != 0;
@@ -201,8 +206,10 @@ void arrivals_frame(ph_core* core,
         (frame->flags & EXTENDED) != 0 && !is_reply(frame->performative) &&
         (frame->marks & FOLLOWS) == 0 &&
         schedule_may_have_lapsed(&core->registration.schedule, core->now)) {
-        /* The lease may have expired, so the sender may have given the message to another agent.
-         * Redirected frames are exempt: their sender could not resend them to this agent's id. */
+        /* This agent's lease may have expired, so the sender may have given the message to another
+         * agent. With REPEATED set, a new message is not accepted but gets a NOT_SEEN ACK. Frames
+         * that a policy has redirected (FOLLOWS) are exempt: their sender could not resend them to
+         * this agent's id. */
         arrival.frame.flags |= REPEATED;
     }
     arrival.hash = hash_key(core, &frame->from, frame->conversation, frame->number);
@@ -210,7 +217,9 @@ void arrivals_frame(ph_core* core,
         probe(core, &arrival);
         return;
     }
-    if (was_returned(core, frame)) { /* resend RETURNED, in case the caller missed it */
+    /* If the request was given back to its caller unstarted, resend the RETURNED ACK, in case
+     * the caller missed it. */
+    if (was_returned(core, frame)) {
         ack_enqueue(core, frame, RETURNED, NULL, 0, 0);
         arrival_refuse(core, frame, DRAINING);
         return;
@@ -229,14 +238,16 @@ void arrivals_frame(ph_core* core,
         if ((frame->flags & FRAGMENT) != 0) {
             take_fragment(core, &arrival);
         } else if (arrival_admit(core, &arrival)) {
-            /* A failure may replace a fragmented reply that is still being reassembled. */
+            /* Drop any partial reassembly with the same ids: a provider may replace a fragmented
+             * reply with a failure reply that fits one frame. */
             if (core->arrivals.transfers.count != 0) {
                 transfer_end(core, transfer_find(core, frame, arrival.hash));
             }
             arrival_complete(core, &arrival);
         }
     } else if (arrival.order != NULL) {
-        /* A duplicate in a new sequence is not delivered, but advances that sequence. */
+        /* The sender has resent a known message in a new sequence. It is not delivered again, but
+         * must advance that sequence's next expected number. */
         arrival.frame.bytes = 0;
         arrival_complete(core, &arrival);
     } else {

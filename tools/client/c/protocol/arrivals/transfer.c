@@ -13,23 +13,28 @@ enum {
     OPEN_BYTES_MAX = 64 << 20, /* reassembly buffer for all incomplete messages */
     SHORT_BYTES = 4 << 20,     /* extra buffer for messages of up to FIRST_FRAGMENTS fragments */
     TRANSFERS_MAX = 1024,
-    BATCH_MAX = 64 << 10,  /* a batch is built to fit one datagram, so it is never longer */
-    FRAGMENTS_PER_ACK = 8, /* an ACK is sent after this many, or after kFragmentsWait */
-    /* For basic senders (without the EXTENDED flag), which send only the fragments granted to
-     * them. */
-    GRANTED = 64,  /* fragments granted beyond those received, over all messages */
-    GAP_AGE = 3,   /* later fragments after which a gap counts as a loss */
-    GAPS_MAX = 32, /* gaps listed in one ACK */
+    /* Limit in bytes on a reassembled batch. A batch is built to fit one datagram, and is
+     * fragmented only if the path MTU shrinks afterwards. */
+    BATCH_MAX = 64 << 10,
+    /* An ACK is sent after this many fragments, or after kFragmentsWait. */
+    FRAGMENTS_PER_ACK = 8,
+    /* The next three apply to senders without the EXTENDED flag. These send only the fragments that
+     * the receiver's ACKs have granted (permitted). */
+    GRANTED = 64,  /* fragments that may be in flight, divided among all incomplete messages */
+    GAP_AGE = 3,   /* a missing fragment counts as lost once fragment index + GAP_AGE arrives */
+    GAPS_MAX = 32, /* limit on the ranges of missing fragments that one ACK lists */
 };
 
 static const uint64_t kFragmentsWait = 1 * MS, kAskAgain = 10 * MS, kAskMax = 1000 * MS;
 
-/* A message trickles if its fragments still arrive kTrickleAge after the first, and the rest would
- * take longer than kTrickle at that rate. */
+/* A message that arrives too slowly ("trickles") may be evicted from the reassembly buffer. It
+ * trickles if fragments still arrive kTrickleAge after the first, and the rest would take longer
+ * than kTrickle at that rate. */
 static const uint64_t kTrickleAge = 250 * MS, kTrickle = 10000 * MS;
 
-/* The bytes charged to the sender's quota for a buffer of `room` bytes. Even a small message is
- * charged 1/TRANSFERS_MAX of the total, because the number of transfers is limited too. */
+/* The bytes charged to the sender's quota for a reassembly buffer of `room` bytes. Even a small
+ * message is charged 1/TRANSFERS_MAX of the total, because the number of messages in reassembly is
+ * limited too. */
 static size_t weight_of(size_t room) {
     return max_u64(room, OPEN_BYTES_MAX / TRANSFERS_MAX);
 }
@@ -71,10 +76,11 @@ static bool trickles(const struct transfer* transfer, uint64_t now) {
            age * (transfer->count - transfer->held) > kTrickle * transfer->held;
 }
 
-/* The transfer to evict for a new message, or NULL. A stalled transfer goes first. Otherwise the
- * candidates are the transfers that trickle, and those whose sender would still hold more buffer
- * space than the new sender. The candidate with the fewest received fragments is evicted. Slow
- * senders do not evict each other, or none would finish. */
+/* Chooses the incomplete message (transfer) to evict for a new one of `wanted` bytes, or returns
+ * NULL. A stalled transfer goes first. Otherwise the candidates are the transfers for which
+ * trickles() is true, and those whose sender would still hold more buffer space than the new
+ * sender. The candidate with the fewest received fragments is chosen. Slow senders do not evict
+ * each other, or none would finish. */
 static struct transfer* loser_to(ph_core* core, const struct arrival* arrival, size_t wanted) {
     const struct link* const all = &core->arrivals.transfers_by_age;
     const struct sender* const sender = arrival->sender;
@@ -105,8 +111,9 @@ static struct transfer* loser_to(ph_core* core, const struct arrival* arrival, s
     return loser;
 }
 
-/* Makes room for `wanted` bytes, by eviction if necessary. Out-of-order messages may use only half
- * the buffer, which leaves room for the messages that they wait for. */
+/* Makes room for `wanted` bytes in the reassembly buffer, by eviction if necessary. False: there is
+ * no room. Out-of-order messages may use only half the buffer, which leaves room for the earlier
+ * messages that they wait for. */
 static bool find_room(ph_core* core, const struct arrival* arrival, size_t wanted) {
     struct arrivals* const all = &core->arrivals;
     const bool out_of_order = is_out_of_order(arrival),
@@ -134,11 +141,11 @@ static bool find_room(ph_core* core, const struct arrival* arrival, size_t wante
     return true;
 }
 
-/* Starts a transfer for the first fragment to arrive. Returns NULL if memory runs out, or after
- * refusing the fragment for lack of buffer space. */
+/* Starts reassembling a message with whichever fragment arrives first. Returns NULL if memory runs
+ * out, or after refusing the fragment for lack of buffer space. */
 static struct transfer* begin(ph_core* core, struct arrival* arrival) {
     const unsigned index = arrival->index, count = arrival->count;
-    /* The last fragment does not show how long the others are. */
+    /* The size of a full fragment. 0: unknown, since this is the last, possibly shorter one. */
     const size_t fragment_bytes = index + 1 < count || count == 1 ? arrival->frame.bytes : 0;
     const size_t bytes = fragment_bytes != 0 ? fragment_bytes * count : arrival->frame.bytes;
     if (!find_room(core, arrival, bytes)) {
@@ -192,7 +199,8 @@ static void keep(
     }
 }
 
-/* Replaces a transfer that has only the last fragment with one that has room for all fragments. */
+/* Restarts a reassembly with a buffer for the whole message. `narrow` holds only the message's last
+ * fragment, which did not show the fragment size; `arrival` does. */
 static struct transfer* widen(ph_core* core,
                               struct transfer* narrow,
                               const struct arrival* arrival) {
@@ -236,7 +244,8 @@ static void ack_partial(ph_core* core, struct transfer* transfer, bool urgent) {
     ack_enqueue(core, &frame, PARTIAL, details, 4 + bytes, urgent ? 0 : kFragmentsWait);
 }
 
-/* Sends a basic sender an ACK with its grant and the missing fragments in the range [at, end). */
+/* Sends an ACK to a sender without the EXTENDED flag. It says how many fragments the sender may
+ * send, and lists the missing fragments with an index in [at, end). */
 static void ask(ph_core* core, const struct transfer* transfer, unsigned at, unsigned end) {
     unsigned count = 0;
     uint8_t gaps[4 * GAPS_MAX];
@@ -253,8 +262,9 @@ static void ask(ph_core* core, const struct transfer* transfer, unsigned at, uns
     ack_enqueue_basic(core, &transfer->first.frame, &what, 0);
 }
 
-/* Extends a basic sender's grant, and reports gaps. Such a sender waits for grants, and retransmits
- * only the fragments that it is asked for. */
+/* Permits a sender without the EXTENDED flag to send more fragments, and reports lost ones. Such a
+ * sender waits for this permission (its grant), and retransmits only the fragments that it is asked
+ * for. */
 static void grant(ph_core* core, struct transfer* transfer) {
     const size_t quota = max_u64(8, GRANTED / core->arrivals.transfers.count);
     const unsigned granted = (unsigned)min_u64(transfer->received + quota, transfer->count);
@@ -273,9 +283,9 @@ static void grant(ph_core* core, struct transfer* transfer) {
 
 /* --- fragments --- */
 
-/* Delivers a reassembled message, even if the inbox is full: in the reassembly buffer it could
- * block replies that the application needs before it can accept more. A batch is refused instead,
- * because it grows when it is split into messages. */
+/* Delivers a reassembled message, even if the inbox is full: left in the reassembly buffer, it
+ * could block replies that the application needs before it can accept more. A batch is refused if
+ * the inbox is full, because it takes more memory once it is split into messages. */
 static void join(ph_core* core, struct transfer* transfer, const struct arrival* last) {
     struct arrival whole = transfer->first;
     whole.frame = with_attempt(transfer, whole.frame);
@@ -299,9 +309,9 @@ static void join(ph_core* core, struct transfer* transfer, const struct arrival*
     }
 }
 
-/* Whether a fragment belongs with the first one, so that router policies have evaluated both as one
- * message. A fragment that a policy has redirected to this agent must not complete a message for
- * another capability. */
+/* Whether a fragment has the same format flags and destination as the first one received, so that
+ * router policies have evaluated both as one message. A fragment that a policy has redirected to
+ * this agent must not complete a message for another capability. */
 static bool agrees(const ph_core* core, const struct frame* fragment, const struct arrival* first) {
     if (((fragment->flags ^ first->frame.flags) & (PACKED | HEADERS)) != 0) {
         return false;
@@ -325,7 +335,8 @@ static struct transfer* transfer_for(ph_core* core, struct arrival* arrival) {
         (transfer->count != count || transfer->first.incarnation != arrival->incarnation ||
          core->now >= transfer->progress_at + GIVE_UP_MS * MS ||
          !agrees(core, frame, &transfer->first))) {
-        transfer_end(core, transfer); /* expired, or the sender has refragmented or restarted */
+        /* The partial message has expired, or the sender has refragmented it or restarted. */
+        transfer_end(core, transfer);
         transfer = NULL;
     }
     if (frame->bytes * (count - 1) > ((frame->flags & PACKED) != 0 ? BATCH_MAX : PAYLOAD_MAX)) {
@@ -372,8 +383,8 @@ void transfer_fragment(ph_core* core, struct arrival* arrival) {
     }
 }
 
-/* When to ask a basic sender again for missing fragments. The wait grows with the number of active
- * senders, because its fragments queue behind theirs. */
+/* When to ask a sender without the EXTENDED flag again for missing fragments. The wait grows with
+ * the number of active `senders`, because the missing fragments may be queued behind theirs. */
 static uint64_t ask_at(const struct transfer* transfer, size_t senders) {
     return max_u64(transfer->asked_at, transfer->progress_at) +
            min_u64(transfer->wait * senders, kAskMax);

@@ -2,28 +2,35 @@
 #include "protocol/base/congestion.h"
 
 enum {
-    /* RTT samples per block. Only the minimum of a block can indicate a queue, since a single
-     * sample may be long because a thread ran late. */
+    /* A queue on the path is detected from the minimum of this many consecutive RTT samples, since
+     * a single sample may be long because a thread ran late. */
     SAMPLES = 4,
-    /* RTTs without kFastIncrease after heavy loss, which indicates a small buffer on the path. */
+    /* After heavy loss, which indicates a small buffer on the path, the congestion window grows
+     * only slowly (by kIncrease) for this many RTTs. */
     SLOW_ROUNDS = 16,
 };
 
 static const uint64_t kFirstTimeout = 100 * MS; /* RTO before the first RTT sample */
-/* Limit on the RTO. A longer estimate comes from an outage, and an idle path would never forget
- * it. */
+/* Upper limit on the RTO, unless three RTTs to the router are longer. A longer estimate comes from
+ * an outage, and an idle path gets no new samples that would correct it. */
 static const uint64_t kEstimateMax = 1500 * MS;
-static const double kAckSlack = 10 * MS; /* an ACK may be delayed 5 ms, and its timer may be late */
-/* Minimum wait for the reply of a basic agent, which may send no ACK. */
+/* Added to loss timeouts, because the receiver may delay an ACK by 5 ms, and its timer may fire
+ * late. */
+static const double kAckSlack = 10 * MS;
+/* Minimum RTO for a peer without the EXTENDED flag, which may send only its reply and no ACK. */
 static const double kBasicWait = 50 * MS;
-/* A smoothed RTT above this is discarded when a far shorter sample arrives. */
+/* A smoothed RTT above this may stem from an outage. It is discarded when a sample arrives that is
+ * at most an eighth as long. */
 static const double kOutage = 100 * MS;
 static const double kQueueMin = 1 * MS;
-static const double kDecrease = 0.7;      /* as in CUBIC (RFC 9438) */
-static const double kIncrease = 0.5;      /* frames per RTT; as Reno (RFC 9438, 4.3) */
-static const double kFastIncrease = 0.25; /* fraction of the window per RTT, without a queue */
-/* Each RTT shrinks the window by this factor times the loss rate. That cancels kFastIncrease at a
- * loss rate of 2.5 %. */
+/* The factor by which congestion shrinks the window, as in CUBIC (RFC 9438). */
+static const double kDecrease = 0.7;
+/* Slow window growth, in frames per RTT. It gives about Reno's throughput (RFC 9438, 4.3). */
+static const double kIncrease = 0.5;
+/* Window growth per RTT, as a fraction of the window, while the RTT shows no queue. */
+static const double kFastIncrease = 0.25;
+/* After each RTT with losses, the window shrinks by a fraction of kLossWeight times the loss rate.
+ * That cancels kFastIncrease at a loss rate of 2.5 %. */
 static const double kLossWeight = 8;
 
 void rtt_sample(struct rtt_estimator* rtt, double time, double delay) {
@@ -115,7 +122,8 @@ void window_lost(struct window* window,
         decrease(window, kDecrease, next_number);
         window->slow_rounds = SLOW_ROUNDS;
     } else if (rtt->queued) { /* shrink by no more than is needed to empty the queue */
-        /* The ratio can exceed 1 if `least` was reset after `recent` was measured. */
+        /* Minimum RTT over current RTT. It can exceed 1 if `least` was reset after `recent` was
+         * measured. */
         const double share = rtt->least / rtt->recent;
         decrease(window, share <= 1 ? larger(kDecrease, share) : kDecrease, next_number);
     }

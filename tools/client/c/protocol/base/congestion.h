@@ -4,28 +4,30 @@
 
 #include "frames/frame.h"
 
-enum { WINDOW_FIRST = 32, WINDOW_MIN = 4, WINDOW_MAX = 16384 }; /* frames */
+/* The initial, smallest and largest congestion window, in frames. */
+enum { WINDOW_FIRST = 32, WINDOW_MIN = 4, WINDOW_MAX = 16384 };
 
 enum { TIMEOUT_MIN = 20000 }; /* minimum RTO in microseconds; a busy receiver is often this late */
 
-/* The estimates of RFC 9002, section 5, in microseconds. All zero: not measured yet. */
+/* The RTT estimates of RFC 9002, section 5, in microseconds. All zero: not measured yet. */
 struct rtt_estimator {
     double latest, least, smoothed, variation;
-    double recent; /* minimum of the last complete block of samples */
-    /* Minimum of the current block, which has `count` samples so far. */
+    double recent; /* minimum of the last complete block of SAMPLES consecutive RTT samples */
+    /* Minimum of the block of RTT samples being collected, which has `count` samples so far. */
     double block;
     /* An RTT sample above the RTO that awaits confirmation by a second such sample; 0 if none. */
     double late;
     uint64_t late_at; /* when `late` was sampled */
     unsigned count;
-    bool basic;  /* the last reply came from a basic client */
+    bool basic;  /* the last reply lacked the EXTENDED flag, so the peer may send no ACKs */
     bool queued; /* the RTT shows that frames wait in a queue on the path */
 };
 
 /* Adds the RTT sample `time`. `delay` is how long the receiver held back the ACK. */
 void rtt_sample(struct rtt_estimator* rtt, double time, double delay);
-/* Adds an RTT sample that exceeds the RTO. An outage causes such samples too, since routers hold
- * frames. So the estimate changes only if a frame sent after the first such sample is late too. */
+/* Adds an RTT sample that exceeds the RTO. An outage causes such samples too, since routers buffer
+ * frames during it. The estimate therefore changes only if a frame sent after the first such sample
+ * is late too. */
 void rtt_sample_late(struct rtt_estimator* rtt, double time, uint64_t now);
 /* The RTO: time without an ACK until a frame is retransmitted (RFC 9002, 6.2.1). `to_router` is the
  * RTT to the router. */
@@ -39,18 +41,21 @@ uint64_t rtt_loss_delay(const struct rtt_estimator* rtt);
 struct window {
     double size;
     bool slow_start;
-    /* Frames waited for the window in this RTT, or in the previous one. */
+    /* Whether the window has held back frames in this RTT, and in the previous one. It grows only
+     * if one of them is true. */
     bool limited, was_limited;
-    uint64_t round_end, recovery_end; /* frame numbers that end this RTT, and the loss recovery */
-    unsigned arrived, lost;           /* frames in this RTT */
-    unsigned slow_rounds;             /* RTTs for which the window still grows slowly */
+    /* An ACK of the frame numbered `round_end`, or of a later one, ends the current RTT. Frames
+     * numbered below `recovery_end` were sent before the last decrease. */
+    uint64_t round_end, recovery_end;
+    unsigned arrived, lost; /* frames acknowledged, and lost, in the current RTT */
+    unsigned slow_rounds;   /* remaining RTTs of slow growth after heavy loss */
 };
 
-/* Temporary limit on the long frames in flight after a loss on a short path, where a socket buffer
- * may have overflowed. */
+/* Temporary limit on the frames in flight that are longer than DATAGRAM_MIN. It applies after a
+ * loss on a path with a short RTT, where a socket buffer may have overflowed. */
 struct overflow {
     unsigned frames;
-    uint64_t from; /* number of the first frame whose loss lowers the limit further */
+    uint64_t from; /* only a lost frame with this or a higher number lowers the limit again */
     uint64_t until;
 };
 

@@ -81,7 +81,8 @@ struct table {
 
 void table_add(struct table* table, struct entry* entry, uint64_t hash);
 void table_remove(struct table* table, struct entry* entry);
-/* The entry at which a search begins, for a prefetch. It may have another hash. */
+/* The first entry in the bucket for `hash`, or NULL. It may have another hash, so it serves only
+ * for prefetching. */
 const struct entry* table_first(const struct table* table, uint64_t hash);
 /* The first entry with this hash; or the next one, after `previous`. */
 struct entry* table_find(const struct table* table, uint64_t hash, const struct entry* previous);
@@ -91,8 +92,8 @@ static inline uint64_t hash_add(uint64_t hash, uint64_t value) {
     return (hash ^ hash >> 32) * UINT64_C(0xd6e8feb86659fd93);
 }
 
-/* For tables keyed by ticket or message id. Different numbers never have the same hash, so no key
- * comparison is needed. */
+/* Adds an entry whose key is a 64-bit number, such as a message id. Different numbers never have
+ * the same hash, so a lookup needs no key comparison. */
 static inline void table_add_number(struct table* table, struct entry* entry, uint64_t number) {
     table_add(table, entry, hash_add(0, number));
 }
@@ -107,13 +108,13 @@ struct timer {
     uint64_t at;           /* expiry time; NEVER if not set */
     size_t index;          /* position in timers.heap */
     struct link in_sorted; /* node in timers.sorted, if the timer is not in the heap */
-    bool of_path;          /* the owner is a path, not a delivery */
+    bool of_path;          /* the timer is embedded in a struct path; false: in a struct delivery */
 };
 
-/* Most timers are message deadlines, each later than the one before. These are appended to the
- * list `sorted`, which costs no search. The others are in a heap. */
+/* A priority queue of timers. Most are message deadlines, each later than the one before. These are
+ * appended to the list `sorted`, which costs no search. The others are in a heap. */
 struct timers {
-    struct link sorted; /* needs list_clear() */
+    struct link sorted; /* must be initialized with list_clear() */
     struct timer** heap;
     size_t count, members, size;
 };

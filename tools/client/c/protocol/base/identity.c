@@ -39,7 +39,8 @@ bool identity_random(const struct identity* identity, void* to, size_t bytes) {
 
 /* --- keys and ids --- */
 
-/* Sets the bits that mark an id as a key id. */
+/* Makes a key id (an agent id derived from a public key) from the key's hash, by setting UUID
+ * version 8 and the prefix "PH". */
 static ph_id as_key_id(const uint8_t* fingerprint) {
     ph_id id = id_of_version(8, fingerprint);
     write16(id.bytes, 0x5048);
@@ -90,8 +91,8 @@ bool identity_resolve_id(const struct identity* identity, ph_id* id) {
     return true;
 }
 
-/* Fetches the tenant secret from the host. False: it has none now, and the previous secret
- * stays. */
+/* Fetches the tenant secret through the host's callback. False: the callback has failed, and the
+ * previous secret stays in use. */
 static bool renew_secret(struct identity* identity) {
     char secret[PH_SECRET_MAX];
     const size_t bytes = identity->host.secret(identity->host.context, secret);
@@ -148,7 +149,8 @@ static bool write_hmac(const ph_crypto* crypto,
     return true;
 }
 
-/* Derives the offered session key from the router's X25519 key. */
+/* Derives a session key from the router's X25519 public key, and stores it in identity->offered.
+ * False on failure. */
 static bool agree_on_key(struct identity* identity, const ph_id* agent, const uint8_t* router_key) {
     static const char kLabel[] = "posthaste session";
     static const uint8_t kBasePoint[KEY_BYTES] = {9}, kZero[KEY_BYTES];
@@ -163,7 +165,8 @@ static bool agree_on_key(struct identity* identity, const ph_id* agent, const ui
     const bool agreed =
         identity->has_exchange_key &&
         crypto->x25519(crypto->context, own->private_key, router_key, shared) &&
-        memcmp(shared, kZero, KEY_BYTES) != 0 && /* zero: the router's key has a small order */
+        /* An all-zero shared secret means that the router's key is a low-order point. */
+        memcmp(shared, kZero, KEY_BYTES) != 0 &&
         write_hmac(crypto,
                    identity->offered.key,
                    SESSION_KEY_BYTES,
@@ -200,8 +203,8 @@ static uint8_t* write_tlv(uint8_t* at, uint8_t type, const uint8_t* value, uint8
     return write_bytes(at + 2, value, bytes);
 }
 
-/* The token, like the signature, is left out if the host's cryptography fails. The router's refusal
- * then says which proof is missing. */
+/* Appends the token, which proves that the agent has its tenant's secret. Like the signature, it is
+ * left out if a ph_crypto function fails. The router's refusal then says which proof is missing. */
 static uint8_t* write_token(struct identity* identity,
                             uint8_t* at,
                             const uint8_t* covered,

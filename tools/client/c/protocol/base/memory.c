@@ -25,7 +25,7 @@ enum { SPARES = 4, SPARE_MIN = 48 << 10, SPARE_MAX = 4 << 20 };
 
 static void* _Atomic spare[SPARES];
 
-/* Precedes each piece, and preserves the alignment that malloc() guarantees. */
+/* Precedes each allocation, and preserves the alignment that malloc() guarantees. */
 struct head {
     _Alignas(max_align_t) size_t size;
 };
@@ -58,8 +58,8 @@ enum { STEP = 512, STEP_FIRST = 3, STEPS = 20, SHELVED_MAX = 6 << 20 };
 static struct {
     atomic_flag busy;
     size_t bytes;
-    /* `first[n]` lists pieces of at least n * STEP bytes. Each piece starts with a pointer to the
-     * next. */
+    /* `first[n]` lists free allocations of at least n * STEP bytes. Each starts with a pointer to
+     * the next. */
     void* first[STEPS];
 } shelf = {.busy = ATOMIC_FLAG_INIT};
 
@@ -84,8 +84,8 @@ static void* unshelve(size_t steps) {
     return piece;
 }
 
-/* Puts a piece on its free list and returns NULL. Returns the piece if the shelf is full or
- * busy. */
+/* Caches an allocation on the free list for `steps` * STEP bytes, and returns NULL. Returns the
+ * allocation instead if the cache is full or locked by another thread. */
 static void* shelve(void* piece, size_t steps) {
     if (enter_shelf()) {
         if (shelf.bytes < SHELVED_MAX) {
@@ -99,8 +99,8 @@ static void* shelve(void* piece, size_t steps) {
     return piece;
 }
 
-/* Whether a piece of `steps` * STEP bytes is cached on a free list. Never under AddressSanitizer,
- * which detects a use after free only if free() was called. */
+/* Whether allocations of `steps` * STEP bytes are cached on a free list. Never under
+ * AddressSanitizer, which detects a use after free only if free() was called. */
 static bool fits_shelf(size_t steps) {
     return steps >= STEP_FIRST && steps < STEPS && !SANITIZED;
 }
@@ -128,8 +128,8 @@ size_t memory_size(const void* piece) {
     return piece_size(piece) + 3 * sizeof(struct head);
 }
 
-/* Caches or frees a piece. A large piece goes to the front of `spare`; if that array is full, its
- * oldest piece is freed. */
+/* Caches or frees an allocation. One of SPARE_MIN to SPARE_MAX bytes goes to the front of the array
+ * `spare`; if that is full, its oldest entry is freed. */
 void memory_return(void* piece) {
     const size_t size = piece_size(piece);
     if (fits_shelf(size / STEP)) {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Finds the offer under which a request is counted, and ends the counting of requests that get no
- * reply. */
+/* Finds the offer (a registered capability name or pattern) in whose statistics a request is
+ * counted. Also records the end of requests that get no reply. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"
@@ -8,8 +8,8 @@
 
 enum {
     CACHE_ENTRIES = 128,
-    /* Limit on withdrawn offers with unreported counts. Beyond it, further offers are not
-     * counted. */
+    /* Counters are kept for this many offers beyond the current ones, so that withdrawn offers can
+     * still be reported. At the limit, requests for an offer without counters are not counted. */
     PREVIOUS_OFFERS_MAX = 512,
 };
 
@@ -18,7 +18,8 @@ struct cached_offer {
     struct offer_stats* stats;
 };
 
-/* An offer of the exact name takes precedence over the first matching pattern. */
+/* The offer that covers the capability `name`, or NULL. An offer of the exact name takes precedence
+ * over the first matching pattern. */
 static const struct offer* best_match(const struct offer_list* list, const char* name) {
     const struct offer* match = NULL;
     for (size_t i = 0; i < list->count; ++i) {
@@ -79,7 +80,9 @@ static struct offer_stats* look_up(ph_core* core, const ph_id* capability, const
 
 void stats_add_request(ph_core* core, const ph_message* request) {
     struct block* const block = block_of(request);
-    const bool is_first = block->requests == NULL; /* the requests of a batch share one offer */
+    /* True for the first request of a batch. The others reuse its offer, since a batch is for one
+     * capability. */
+    const bool is_first = block->requests == NULL;
     if (is_first && block->capability[0] != 0) {
         block->stats = look_up(core, &request->to, block->capability);
     }
@@ -116,7 +119,9 @@ void stats_end_abandoned(ph_core* core) {
         if (!is_wanted(job, core->now)) {
             count_overdue(core, job);
         } else if (job_is_dropped(core, job) && unfinished_work(core) == 0) {
-            count_end(job, true, core->now); /* a basic caller's request has no deadline */
+            /* The application has dropped the request without a reply. A request without the
+             * EXTENDED flag has no deadline that would end it, so count it as failed now. */
+            count_end(job, true, core->now);
         }
     }
 }

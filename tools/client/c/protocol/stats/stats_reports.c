@@ -9,8 +9,10 @@ enum {
     PAYLOAD_MAX = DATAGRAM_MIN - HEADER - TAG_ROOM,
     COUNTS_BYTES = 21 + 4 * DURATION_BUCKETS, /* size of TLV_OFFER_STATS without the name */
     ABANDONED_BYTES = 12,                     /* size of TLV_ABANDONED_REQUESTS */
-    WINDOW = 16,       /* reports that may be sent, counted from the oldest unacknowledged one */
-    FINAL_WINDOW = 32, /* WINDOW when closing: the burst that a router accepts */
+    /* At most this many reports are in flight, counted from the oldest unacknowledged one. */
+    WINDOW = 16,
+    /* Replaces WINDOW while the agent closes. A router accepts a burst of this many reports. */
+    FINAL_WINDOW = 32,
     FINAL_TRIES = 4,
     HEARTBEATS_PER_REPORT = 3,
 };
@@ -18,7 +20,8 @@ enum {
 _Static_assert(PAYLOAD_MAX / (2 + COUNTS_BYTES) == 8, "a router accepts 8 offers in a report");
 
 static const uint64_t kHeartbeat = 1000 * MS;
-/* The pause between final reports is this time plus two RTTs. */
+/* While the agent closes, unacknowledged reports are retransmitted after this time plus two
+ * RTTs. */
 static const uint64_t kFinalTry = 25 * MS;
 static const uint64_t kFinalWaitMax = 500 * MS;
 
@@ -54,7 +57,8 @@ void stats_close(struct stats* stats) {
 
 /* --- encoding --- */
 
-/* Appends an empty report. NULL: the window is full, or there is no memory. */
+/* Appends an empty report to the unacknowledged ones. NULL: it would be `window` or more sequence
+ * numbers ahead of the oldest of them, or there is no memory. */
 static struct stats_report* add_report(struct stats* stats, unsigned window) {
     if (!list_is_empty(&stats->unacknowledged) &&
         stats->sequence + 1 >= report_at(stats->unacknowledged.next)->sequence + window) {
@@ -106,8 +110,9 @@ static bool has_changed(const struct offer_stats* offer) {
            offer->gauges.running != offer->reported.running;
 }
 
-/* Moves the counts into new reports, or drops them if the router accepts none. Offers that do not
- * fit the window come first the next time. */
+/* Moves each offer's request counts into new reports, or drops them if the router accepts no
+ * reports (token 0). Offers that do not fit within `window` unacknowledged reports come first in
+ * the next call. */
 static void collect(struct stats* stats, unsigned window) {
     struct stats_report* report = NULL;
     struct link* at = stats->offers.next;
@@ -121,7 +126,9 @@ static void collect(struct stats* stats, unsigned window) {
             }
             append_offer(report, offer);
         }
-        if (stats->token == 0 || has_changed(offer)) { /* added duration alone causes no report */
+        /* Reset counts that were reported or cannot be. If only the total duration has grown, it is
+         * kept for a later report. */
+        if (stats->token == 0 || has_changed(offer)) {
             offer->completed = (struct completions){0};
             offer->abandoned = (struct abandonments){0};
         }
@@ -136,7 +143,8 @@ static void collect(struct stats* stats, unsigned window) {
 
 /* --- transmission --- */
 
-/* Reports have their own conversation id, so that no response is mistaken for a heartbeat's. */
+/* Stats reports have their own conversation id, so that the router's response to one is not
+ * mistaken for the response to a heartbeat. */
 static uint64_t report_conversation(const ph_core* core) {
     return ~core->registration.conversation;
 }
@@ -166,7 +174,7 @@ void stats_take_token(ph_core* core, const struct frame* router_ack) {
         return;
     }
     stats->token = token;
-    discard_reports(stats); /* the previous session may have counted them */
+    discard_reports(stats); /* a new token means a new session; the old one may have counted them */
     for (struct link* at = stats->offers.next; at != &stats->offers; at = at->next) {
         CONTAINER_OF(at, struct offer_stats, link)->reported = (struct request_gauges){0};
     }
@@ -181,7 +189,9 @@ bool stats_take_response(ph_core* core, const struct frame* frame) {
         if (report_at(at)->sequence == frame->number) {
             list_remove(at);
             free(report_at(at));
-            if (has_tlv(frame, TLV_STATS_TOKEN)) { /* a restarted router has restored the session */
+            /* An `ack` with a token comes from a router that has restarted and restored the agent's
+             * registration. */
+            if (has_tlv(frame, TLV_STATS_TOKEN)) {
                 stats_take_token(core, frame);
             }
             break;
@@ -190,7 +200,8 @@ bool stats_take_response(ph_core* core, const struct frame* frame) {
     return true;
 }
 
-/* During a move or a failover, the counts are kept for the next router. */
+/* Whether the agent is registered and can send reports. While it changes routers, the counts are
+ * kept for the next router. */
 static bool has_session(const struct registration* r) {
     return r->state == PH_REGISTERED && !r->returning && r->leave_by == 0;
 }
@@ -212,7 +223,9 @@ uint64_t stats_due(ph_core* core) {
             transmit(core);
             stats->backoff = heartbeat;
         }
-        if (now >= stats->report_at) { /* a random phase spreads the reports of many agents */
+        /* Schedule the next report. The random `incarnation` sets the phase, so that agents do not
+         * all report at once. */
+        if (now >= stats->report_at) {
             stats->report_at = now + interval - (now + core->incarnation) % interval;
         }
     } else if (now >= stats->sent_at + max_u64(stats->backoff, heartbeat)) {
@@ -238,7 +251,8 @@ uint64_t stats_finish(ph_core* core) {
         stats_fail_running(core);
         collect(stats, FINAL_WINDOW);
     }
-    /* A pending register may have replaced the session key, which only its ACK confirms. */
+    /* While a `register` is pending, the router may already use a new session key, which the agent
+     * adopts only with the `ack`. Reports may be dropped until then, so keep trying for longer. */
     const bool is_rekeying = r->asked == TYPE_REGISTER || r->registered_at > stats->closing_since;
     const uint64_t pause = kFinalTry + 2 * r->schedule.rtt;
     const uint64_t until =
