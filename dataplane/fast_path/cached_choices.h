@@ -48,7 +48,7 @@ class CachedChoices {
     FastBurst& fast_;
     const BurstFlows& flows_;
     LaneMask lanes_;
-    LaneMask sole_;  // messages with the sticky strategy whose capability has one provider
+    LaneMask sole_;  // messages with the sticky strategy whose hash ring has one provider
     // Messages with the sticky strategy whose hash ring search must go beyond the first RingCell.
     LaneMask unsure_;
     LaneMask by_load_;

@@ -48,8 +48,9 @@ class FastPath {
     ~FastPath();
 
     // Processes a newly received burst. Handled frames are added to `burst.fast` and
-    // `burst.finished`; the others get a slow_reason and go to the slow path. If there are such
-    // others, run() reserves room in the `tx` backlogs for the handled frames.
+    // `burst.finished`; the others get a slow_reason, and go to the slow path unless they were
+    // dropped. If there are such others, run() reserves room in the `tx` backlogs for the handled
+    // frames.
     void run(Burst& burst, const CapabilityTables& tables) noexcept;
 
   private:

@@ -18,7 +18,8 @@ void scan_ingress(FastBurst& fast, LaneMask lanes) noexcept;
 // Scans these messages for the policies of their egress ports.
 void scan_egress(FastBurst& fast, LaneMask lanes, const Column& ports) noexcept;
 
-// Counts the policy rule matches of the messages that will not reach the slow path.
+// Counts the policy rule matches of the messages that will not pass through the slow path's
+// corresponding policy stage.
 void count_policy_matches(FastBurst& fast) noexcept;
 
 }  // namespace posthaste::dataplane

@@ -7,7 +7,7 @@
 namespace posthaste::dataplane {
 
 // Lowers each message's priority to the cap of its sender's tenant. Only for messages that will not
-// reach the slow path, which applies the caps itself.
+// pass through the slow path's stage for priority caps.
 void cap_sender_priorities(const FastBurst& fast, LaneMask lanes) noexcept;
 
 }  // namespace posthaste::dataplane

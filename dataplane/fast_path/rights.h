@@ -3,7 +3,8 @@
 //
 // They pass the messages that an access rule allows, and replies for which an earlier message in
 // the other direction has granted a reply permission (way back). All other messages are left to the
-// slow path, which refuses them, or only counts them if the rule is not enforced.
+// slow path, which makes the final decision: it may refuse a message, select another provider for
+// it, or only count it if the rule is not enforced.
 #pragma once
 
 #include "dataplane/fast_path/fast_burst.h"

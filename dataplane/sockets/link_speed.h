@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// LinkSpeed: decides whether the path to a host is fast enough for unlimited padding. Padding gives
+// LinkSpeed: decides whether the path to a host is fast enough for generous padding. Padding gives
 // datagrams the equal length that a GSO batch needs, so it saves system calls but costs bandwidth.
 //
 // High throughput proves a fast path, but is reachable only with padding, so a busy sender tries

@@ -34,7 +34,7 @@ struct Refusal {
     routing::IpAddress reporter;
     std::uint16_t mtu = 0;                  // path MTU that was exceeded; 0: peer unreachable
     std::span<const std::uint8_t> quote{};  // the start of the datagram's payload
-    bool has_no_host = false;               // true: host unreachable; false: port unreachable
+    bool has_no_host = false;               // if `mtu` is 0: host, not port, unreachable
 };
 
 // Writes the error as an ICMP or ICMPv6 frame. Returns the frame's length.

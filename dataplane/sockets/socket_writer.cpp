@@ -26,8 +26,8 @@ namespace outer = routing::outer;
 
 namespace {
 
-// How long after a failed send the writer keeps checking whether each destination host needs a
-// spare socket or cannot take GSO.
+// How long the writer keeps checking whether each destination host needs a spare socket or cannot
+// take GSO, after it last used a spare socket or found a route without GSO support.
 constexpr std::uint64_t kCareMs = 10'000;
 
 // Source of padding bytes. No datagram is longer than this.
@@ -463,7 +463,8 @@ void SocketWriter::send_singly(Train& train) noexcept {
 void SocketWriter::count_refused(const Way& way, int error, unsigned frames) noexcept {
     refused_ += frames;
     counters_.errors.add(frames);
-    // ENOBUFS: too much is queued for this host, in its spare socket or in the interface's queue.
+    // ENOBUFS: too much is queued in this host's spare socket, or the queue of the interface that
+    // leads to the host is full.
     if (error == ENOBUFS) {
         counters_.stuck_host[0].set(outer::load<std::uint64_t>(way.peer.bytes.data()));
         counters_.stuck_host[1].set(outer::load<std::uint64_t>(&way.peer.bytes[8]));

@@ -96,8 +96,9 @@ class SocketWriter {
 
     void begin_care() noexcept;
 
-    // Whether a send has failed recently. If so, the writer must check for each destination host
-    // whether to use a spare socket or to send without GSO.
+    // Whether the writer has recently used a spare socket or found a route without GSO support. If
+    // so, the writer must check for each destination host whether to use a spare socket or to send
+    // without GSO.
     [[nodiscard]] bool takes_care() const noexcept { return now_ms_ < care_until_ms_; }
 
     [[nodiscard]] SpareSockets& spares_of(const UdpSocket& socket) noexcept;

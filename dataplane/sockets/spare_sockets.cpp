@@ -70,7 +70,7 @@ SpareSockets::Host& SpareSockets::place_of(const routing::IpAddress& ip) noexcep
 
 // Subtracts the bytes that the host's spare socket has transmitted from `host.bytes`. The kernel
 // does not report which host they were for, so every host on the socket is credited with all of
-// them. A host thus never appears stuck because of data queued for another.
+// them. `host.bytes` thus does not include data that is queued for another host.
 void SpareSockets::update(Host& host, std::uint64_t now_ms) noexcept {
     if (host.bytes > 0) {
         Spare& spare = spares_[host.spare];

@@ -56,7 +56,7 @@ class TrainLayout {
     }
 
   private:
-    static constexpr std::uint32_t kFitsAnyPath = 548;  // UDP payload at IPv4's minimum MTU of 576
+    static constexpr std::uint32_t kFitsAnyPath = 548;  // UDP payload of a 576-byte IPv4 packet
     static constexpr std::uint32_t kBytesMax = 65'507;  // the largest UDP payload
     static constexpr std::uint32_t kDatagramsMax = 64;  // UDP_MAX_SEGMENTS before Linux 6.9
     // Size of the Ethernet, IPv4 and UDP headers, which a frame saves by joining another's
@@ -83,8 +83,9 @@ class TrainLayout {
 
     Sharing sharing_ = Sharing::none;
     bool has_gso_ = false;
-    // Size limit of a datagram: the length of the longest frame, or kFitsAnyPath if that is more. A
-    // datagram of several frames thus fits every path that its frames would fit individually.
+    // Size limit of a datagram: the length of the batch's longest frame, or kFitsAnyPath if that is
+    // more. Every datagram thus fits a path that this frame fits, so the path MTU need not be
+    // known.
     std::uint32_t room_ = 0;
     std::uint32_t segment_ = 0;      // length of the longest datagram
     std::uint32_t before_last_ = 0;  // frame bytes in all datagrams but the last

@@ -59,7 +59,7 @@ class AccessTable {
     [[nodiscard]] TenantIndex index_of(TenantSlot slot) const noexcept { return index_[slot]; }
 
     static constexpr unsigned kMaySend = 1;
-    static constexpr unsigned kMayAnswer = 2;  // the access rules also allow the reverse direction
+    static constexpr unsigned kMayAnswer = 2;  // the access rules allow the reverse direction
 
     // Returns the kMaySend and kMayAnswer bits for a pair of tenants, with one load.
     [[nodiscard]] unsigned rights(TenantIndex from, TenantIndex to) const noexcept {
