@@ -12,9 +12,9 @@ enum {
     GROUP_RECORDS_MIN = 3, /* the first message, which is sent alone, and a batch of two */
     GROUP_RECORDS_MAX = 128,
     GROUP_BYTES_MAX = 16 << 10,
-    /* A batch group has at most 1/128 as many messages as the current stream has had so far. A
-     * short stream is thus load-balanced message by message, and in a long one the router still
-     * selects a provider many times. */
+    /* A batch group has at most 1/128 as many messages as the current stream has had so far, unless
+     * the application chose the conversation id. A short stream is thus load-balanced message by
+     * message, and in a long one the router still selects a provider many times. */
     GROUP_SHARE = 128,
     /* In a conversation whose id the application chose, batching starts only after the stream has
      * had this many messages. */

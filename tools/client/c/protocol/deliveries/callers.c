@@ -55,8 +55,8 @@ static bool needs_ping(const ph_core* core,
     }
     if (core->now >=
         max_u64(max_u64(job->came_at, caller->authorized_at), path->pinged_at) + kAuthorized) {
-        /* Only a ping tests the access rules: routers forward the caller's ACKs even if a rule now
-         * denies the caller. */
+        /* Ping to test the access rules. The caller's frames prove nothing: routers forward its
+         * ACKs even if a rule now denies the caller. */
         return true;
     }
     return core->now >= max_u64(job->came_at, path->pinged_at) + kSilent &&

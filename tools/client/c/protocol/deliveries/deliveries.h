@@ -130,15 +130,16 @@ uint64_t batch_groups_due(ph_core* core, uint64_t until);
 
 /* --- replies.c --- */
 /* Takes ownership of `reply` and starts sending it. Returns PH_NO_MEMORY if `reply` is NULL. The
- * reply gets the deadline of `job`, or keeps its own if `job` is NULL. */
+ * reply gets the deadline of `job`, or keeps its own if `job` is NULL. Without a deadline, it gets
+ * an idle timeout. */
 ph_error reply_delivery_start(ph_core* core,
                               const struct key* request,
                               struct job* job,
                               struct delivery* reply);
 
 /* --- suspects.c --- */
-/* When more providers than this must be asked whether they have a message, at most this many probes
- * are in flight at a time. */
+/* When more providers than this must be asked whether they have a message, the probes are paced:
+ * after this many, the next waits for a response or an RTO. */
 enum { PROBE_WINDOW = 32 };
 
 enum { LISTING_MS = 2000 }; /* timeout of a query for providers */
@@ -190,7 +191,8 @@ void search_start(ph_core* core,
 /* Looks for another provider for a request whose provider is silent. */
 void search_replacement(ph_core* core, struct delivery* request);
 /* Handles the end of a probe that asked a provider whether it has a message. With PH_OK, the
- * provider has not seen the message; any other `error` means that it is gone or did not respond. */
+ * provider has not seen the message; any other `error` means that the probe has failed, for example
+ * because the provider is gone. */
 void search_probe_responded(ph_core* core, struct delivery* probe, ph_error error);
 /* Asks the router for the provider lists that pending searches (see search_start()) need. */
 void searches_due(ph_core* core);
@@ -237,7 +239,7 @@ void deliveries_end(ph_core* core);
 enum { STOPPED_BUT_HEARD_MS = 2500 };
 
 void callers_open(struct callers* all);
-/* Whether the caller's frames still arrive although routers report it as gone. This happens when
+/* Whether the caller's frames still arrive although routers report it as gone. This can happen when
  * the caller has restarted and the routers have not learned of its new process yet. */
 bool caller_outlives_errors(const ph_core* core, const struct path* caller);
 void caller_restarted(ph_core* core, struct sender* caller);

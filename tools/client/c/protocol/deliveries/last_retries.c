@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Holds a request's last retry at the caller until a provider has an idle handler, so that it never
- * waits in a provider's queue. When a provider crashes, each request in its queue loses a retry, so
- * one request that keeps crashing providers could otherwise fail all requests queued behind it.
- * pool/slot_search.c finds the idle providers. */
+/* Holds a request's last retry at the caller until a provider has an idle handler, for a limited
+ * time, to keep it out of the providers' queues. When a provider crashes, each request in its queue
+ * loses a retry, so one request that keeps crashing providers could otherwise fail all requests
+ * queued behind it. pool/slot_search.c finds the idle providers. */
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
 

@@ -36,7 +36,7 @@ void delivery_bind(ph_core* core, struct delivery* delivery, struct path* peer) 
         return;
     }
     if (!is_direct(delivery) && core->now < peer->sizing.raise_at) {
-        /* `peer` has a reduced path MTU. Apply it to the capability too, since frames addressed to
+        /* If `peer` has a lower path MTU, apply it to the capability too, since frames addressed to
          * the capability may go to any provider. */
         size_lower(core, before, peer->sizing.datagram_bytes);
     }

@@ -18,9 +18,9 @@ static const uint64_t kNews = 2000 * MS; /* time for a registration to reach all
 /* Interval between searches while the router reports that its tables have not converged. It is
  * short so that a request lost with its router waits little longer than the new router needs. */
 static const uint64_t kSettling = 150 * MS;
-/* A search ends by sending the message to a provider that was chosen at its start (the candidate).
- * If the search lasts longer than both this time and four RTOs, that choice is stale, and the
- * router selects a provider again. */
+/* If a search finds no provider with the message, the message goes to a provider that was chosen
+ * when the search began (the candidate). If the search lasts longer than both this time and four
+ * RTOs, that choice is stale, and the router selects a provider again. */
 static const uint64_t kFreshCandidate = 100 * MS;
 static const uint64_t kRecheck = 30 * MS; /* time for a router to announce a new provider */
 

@@ -18,8 +18,8 @@ static bool leads_conversation(const struct delivery* delivery) {
 }
 
 /* Asks the router for the capability's providers, to find an alternative to the unreachable `peer`.
- * The result also shows how long `peer` has been unreachable, which a caller that was idle cannot
- * know: the router omits a provider that has been unreachable for UNREACHABLE_MS. */
+ * The result also shows whether `peer` has been unreachable for long, which a caller that was idle
+ * cannot know: the router omits a provider that has been unreachable for UNREACHABLE_MS. */
 static void list_alternatives(ph_core* core, const struct path* peer, const ph_address* to) {
     for (const struct query* each = core->queries; each != NULL; each = each->next) {
         if (same_id(&each->unreachable, &peer->id) && same_id(&each->to.id, &to->id)) {
@@ -52,8 +52,9 @@ void unreachable_leave(ph_core* core, struct path* peer) {
 }
 
 /* Whether to move the conversation away from its unreachable provider now. Moving fails the
- * messages that may have arrived, so it must help at least one other message. It also waits while a
- * router's error may still prove that such a message did not arrive. */
+ * messages that may have arrived (except PH_IF_SILENT requests), so it must help at least one other
+ * message. It also waits while a router's error may still prove that such a message did not
+ * arrive. */
 static bool is_worth_moving(const ph_core* core, const struct sequence* sequence) {
     bool helps = !list_is_empty(&sequence->waiting);
     for (const struct link* at = sequence->open.next; at != &sequence->open; at = at->next) {

@@ -2,8 +2,8 @@
 /* Remembers the providers whose replies have announced a free slot (capacity to start another
  * request), and sends requests directly to them, bypassing the router's load balancing. Such a
  * request still names its capability, so that access rules and policies apply. It carries the bit
- * FREE_SLOT, which makes a provider refuse it if the router would not have selected that
- * provider. */
+ * FREE_SLOT, which makes a provider refuse it if that provider is draining or closing, or no longer
+ * offers the capability. */
 #include "protocol/common/common.h"
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/pool/pool.h"

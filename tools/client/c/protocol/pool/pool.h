@@ -78,8 +78,7 @@ void pool_ack_flags(ph_core* core, struct path* peer, const struct frame* frame)
  * is queued there. Returns that request's pool, or NULL. */
 struct pool* pool_take_status(ph_core* core, struct path* peer, const struct frame* frame);
 /* Returns the request to send to the next provider with free capacity: one that this caller holds
- * back because it has only one retry left, or else one that is queued at a provider. NULL if there
- * is none. */
+ * back for its last retry, or else one that is queued at a provider. NULL if there is none. */
 struct delivery* pool_next_request(const ph_core* core, struct pool* pool);
 
 /* --- free_slots.c: the slots that providers have announced to the caller --- */

@@ -7,7 +7,8 @@
 #include "protocol/transport/transport.h"
 
 /* While a slow upload occupies the uplink, a fragmented request is not moved to another provider if
- * it has this many bytes, or an eighth of that upload's size. */
+ * it has at least this many bytes, or at least an eighth of that upload's size. A request at a
+ * draining provider is exempt. */
 enum { LARGE_BYTES = 64 << 10 };
 
 /* Sending a fragmented message counts as a slow upload once it has taken this long, plus four RTTs

@@ -26,8 +26,8 @@ enum {
  * than MANY_CALLERS wait at the provider, the pause grows with their number, up to
  * kManyCallersPauseMax. */
 static const uint64_t kPauseFirst = 12 * MS, kPauseMax = 400 * MS, kManyCallersPauseMax = 5000 * MS;
-/* A pause between probes lasts at least this long for each pool that is probing. This bounds the
- * total probe rate of a caller that uses many capabilities. */
+/* Before jitter, a pause between probes lasts at least this long for each pool that is probing.
+ * This bounds the total probe rate of a caller that uses many capabilities. */
 static const uint64_t kPausePerPool = 20 * MS;
 static const uint64_t kCheckInterval =
     25 * MS; /* recheck interval for a pool that sends no probe */

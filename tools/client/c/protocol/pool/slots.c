@@ -79,9 +79,9 @@ static void pause_moves(struct health* health, uint8_t bucket, uint64_t now) {
     health->paused_until[bucket] = now + (kPauseFirst << 2 * (*pauses - 1));
 }
 
-/* Updates a capability's failure score after a reply. Two failures in a row mark the capability as
- * failing, and successes clear that. A failure with an error code is usually the request's fault,
- * so it takes eight of those. */
+/* Updates a capability's failure score after a reply. Two immediate failures (see kImmediate) in a
+ * row mark the capability as failing, and successes clear that. A failure with an error code is
+ * usually the request's fault, so it takes eight of those. */
 static void update_health(struct health* health,
                           uint8_t bucket,
                           enum reply_kind reply,

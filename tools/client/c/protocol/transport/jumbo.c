@@ -8,8 +8,8 @@
 enum {
     /* Fragments to send before a jumbo probe; less traffic would not repay the probe. */
     FRAGMENTS_PER_PROBE = 64,
-    /* Jumbo datagrams are used only if the socket buffer holds at least this many standard
-     * frames. */
+    /* Jumbo datagrams are not used if the socket buffer is known to hold fewer standard frames than
+     * this. */
     BUFFER_FRAMES_MIN = 64,
     /* Jumbo datagrams are disabled when a message's first frame is sent this many times. */
     FALLBACK_ATTEMPT = 3,

@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Detects an outage: messages to a capability are being lost, typically because routers still
  * select a dead provider. A message sent there cannot safely be retried, but a probe can. During an
- * outage, each message therefore waits until a probe has found a live provider. */
+ * outage, a new message therefore waits for a probe to find a live provider, if
+ * outage_allows_probe() permits. */
 #include "protocol/transport/transport.h"
 
 /* An unacknowledged message confirms an outage only once it is older than both this time and four
  * RTOs. Ordinary packet loss is repaired sooner. */
 static const uint64_t kLost = 100 * MS;
-/* A capability is not probed for this long after an ACK from a basic provider (one without the flag
- * EXTENDED), since such a provider may ignore probes. */
+/* Optional probes to a capability are suspended for this long after an ACK from a basic provider
+ * (one without the flag EXTENDED), since such a provider may ignore probes. */
 static const uint64_t kBasic = 60000 * MS;
 
 static bool is_load_balanced(const struct delivery* delivery) {

@@ -130,8 +130,9 @@ static bool holds_window(const ph_core* core, const struct path* path) {
            path->rtt.latest > path->rtt.least + QUEUE_DELAY_MS * MS;
 }
 
-/* Messages whose ACK is overdue count against the window only while some frame is in flight. One
- * frame can thus always be sent, and a dead provider cannot block messages to other providers. */
+/* Messages whose ACK is overdue count against the window only while some frame is in flight. With
+ * nothing in flight, the window thus always admits one frame, so a dead provider cannot block
+ * messages to other providers. */
 static bool is_window_full(const ph_core* core, const struct path* path) {
     const bool counts_lost = path->in_flight != 0 && is_recovering(core, path);
     return path->in_flight + (counts_lost ? path->outage.overdue : 0) >= path->window.size;
@@ -637,8 +638,9 @@ static uint64_t least_retransmit_wait(const struct path* path) {
     return path->delivery_count * 1000 * MS / RETRANSMITS_PER_SECOND;
 }
 
-/* Gives the probe a new conversation id. Routers select the provider by that id, so the
- * retransmitted probe may avoid a provider that does not respond. */
+/* Gives the probe a new conversation id, unless its message is in an ordered conversation or the
+ * probe is `path->retried`. Routers select the provider by that id, so the retransmitted probe may
+ * avoid a provider that does not respond. */
 static void reselect(ph_core* core, struct delivery* probe) {
     if (probe->route.probe->sequence == NULL && probe->path->retried != probe) {
         delivery_unindex(core, probe);

@@ -62,7 +62,8 @@ void ack_enqueue_basic(ph_core* core,
                        const struct frame* frame,
                        const struct basic_ack* what,
                        uint64_t wait);
-/* Acknowledges a request only if no reply has replaced the ACK within ACK_SOON. */
+/* Delays a request's ACK by up to ACK_SOON, so that a reply can replace it. The ACK leaves earlier
+ * if other ACKs are sent to the same agent, or on acks_hurry(). */
 void ack_defer(ph_core* core, struct job* job);
 /* Drops the pending ACK of a request, because its reply has been sent. */
 void ack_withdraw(ph_core* core, const struct delivery* reply);
@@ -264,8 +265,8 @@ void delivery_retransmit_within(ph_core* core, struct delivery* delivery, uint64
 /* Queues the message's first frame for retransmission, subject to the congestion window. With
  * `first`, the message goes to the front of the path's queue. */
 void delivery_resend(ph_core* core, struct delivery* delivery, bool first);
-/* Step 1 of sending on a path: detects lost frames. Returns false if a rate limit has paused all
- * sending; the other steps must then be skipped. */
+/* Step 1 of sending on a path: detects lost frames. Returns false if a rate limit has paused
+ * sending on all paths; the other steps must then be skipped. */
 bool path_prepare(ph_core* core, struct path* path);
 /* Step 2 of sending on a path: sends the queued frames that the window allows. Returns NULL when
  * done. Returns a message early if it needs_probe(), or if it is now fully sent and the next
