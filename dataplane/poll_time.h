@@ -22,8 +22,9 @@ class PollTime {
     void note_frames(std::uint64_t tsc) noexcept {
         const bool follows = tsc - last_tsc_ < ms_ / kSuccessionsPerMs;
         // Expect another frame soon if these frames closely followed the previous ones. On a shared
-        // core, also expect one if the frames before this pause came in close succession: they
-        // probably ended with a reply, so this is the next request.
+        // core, also expect one if these frames come after a gap, but the frames before that gap
+        // came in close succession. Those probably ended with a reply, so these are the next
+        // request, and its reply will follow soon.
         expects_more_ = follows || (shares_core_ && followed_);
         followed_ = follows;
         last_tsc_ = tsc;

@@ -71,7 +71,7 @@ class OverloadState {
 
     // The backlog's state before the forwarded frames are taken from it.
     struct Backlog {
-        std::uint32_t waiting;  // queued frames, excluding those exempt from shedding
+        std::uint32_t waiting;  // queued frames, excluding ShedClass::spared ones
         bool is_full;           // all queued frames together would fill the receive ring
         bool is_ring_empty;
     };
@@ -92,7 +92,7 @@ class OverloadState {
         to_flush_ -= std::min(to_flush_, frames);
     }
 
-    // Call when the backlog is empty, or holds mostly frames that are exempt from shedding.
+    // Call when the backlog is empty, or holds mostly ShedClass::spared frames.
     void reset() noexcept { *this = OverloadState(ring_, turn_); }
 
   private:

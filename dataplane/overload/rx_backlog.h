@@ -90,7 +90,7 @@ class alignas(64) RxBacklog {
     void classify(const SenderCaps& caps, std::uint32_t now_ms) noexcept;
     void take_newest(ByClass quota, unsigned count, rte_mbuf** taken) noexcept;
 
-    // Number of frames in the backlog that were classified as exempt from shedding.
+    // Number of ShedClass::spared frames in the backlog. They do not count against its limit.
     [[nodiscard]] std::uint32_t spared() const noexcept {
         return of_class_[static_cast<std::size_t>(ShedClass::spared)];
     }

@@ -27,8 +27,8 @@ enum class ShedClass : std::uint8_t { low, normal, high, kept, spared };
 [[nodiscard]] const routing::WireHeader* apparent_message(const rte_mbuf& frame) noexcept;
 
 // The result of classifying one frame. For a message it is bit_of(its ShedClass), ORed with the
-// header flags `acknowledge` and `report`. For other frames it is 0. For any frame that is exempt
-// from shedding it is just bit_of(ShedClass::spared).
+// header flags `acknowledge` and `report`. For other frames it is 0. For any frame of
+// ShedClass::spared it is just that class's bit.
 enum class ShedMark : std::uint8_t {};
 
 [[nodiscard]] constexpr unsigned bit_of(ShedClass of) noexcept {

@@ -64,7 +64,7 @@ bool force_tap_mtu(std::uint16_t ethdev, std::uint16_t mtu) noexcept {
     return true;
 }
 
-// A memif queue has a valid eventfd exactly while it is connected to a shared-memory ring (see
+// A memif queue has a valid eventfd while it is connected to a shared-memory ring (see
 // memif_msg_receive_add_ring and memif_disconnect in the driver).
 std::optional<std::uint16_t> connected_memif_queues(std::uint16_t ethdev,
                                                     std::uint16_t queues,

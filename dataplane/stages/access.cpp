@@ -307,8 +307,8 @@ void judge_for_provider(Burst& burst, unsigned lane, const CapabilityTables& tab
             refusing_provider(accepting_ask(burst, lane, *set, tables.forwarding), access) !=
                 nullptr) {
             // No provider accepts the sender, yet the frame passed this check before an egress
-            // policy resubmitted it. So a policy must have redirected it. kRedirectedMark cannot
-            // show that, because a policy's copy of a frame loses the mbuf flags.
+            // policy resubmitted it. So assume that a policy has redirected it, even though it
+            // lacks kRedirectedMark.
             note.outcome = AccessOutcome::redirected;
             return;
         }
@@ -356,7 +356,7 @@ void open_way_to_target(const Burst& burst,
 }
 
 // Marks the frames that a policy has redirected. Their header now addresses any one provider of a
-// capability, but they are not in Burst::anycast, which was set before the policies ran.
+// capability, but LaneActions::redirect() leaves them out of Burst::anycast.
 void mark_redirected(Burst& burst) noexcept {
     constexpr auto kAny = static_cast<std::uint8_t>(routing::Addressing::capability_any);
     const LaneMask waiting = burst.live | burst.punted;

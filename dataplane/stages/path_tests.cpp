@@ -11,7 +11,7 @@ namespace posthaste::dataplane {
 
 namespace {
 
-// Path tests and their replies carry a proof: a keyed hash that covers the tested router's id.
+// Path tests and their replies can carry a proof: a keyed hash that covers the tested router's id.
 // Returns the id that this frame's proof must cover; 0 if the frame needs no proof.
 std::uint64_t router_to_prove(const routing::WireHeader& header,
                               std::span<const std::uint8_t> payload,
