@@ -49,7 +49,8 @@ enum binding_verb {
     VERB_REQUEST,
     VERB_STREAM,
     VERB_GATHER,
-    VERB_SEND, /* unacknowledged; the result is 0 instead of a ticket unless the message is large */
+    /* Unacknowledged. The result is 0, not a ticket, unless the message is large or has headers. */
+    VERB_SEND,
     VERB_POST,
     VERB_SEND_AWAITED, /* acknowledged; exempt from backpressure, since its caller waits */
     /* For the next six verbs, `target` is the binding_record.key of a received request. */
@@ -81,14 +82,14 @@ enum binding_verb {
     VERB_BEGIN_CLOSING,
     VERB_FINISH,
     VERB_FORGET,          /* abandons the call whose ticket is in binding_call.number */
-    VERB_OPENING_REFUSAL, /* the result is the ph_error that refused the registration, or 0 */
+    VERB_OPENING_REFUSAL, /* the result is a router's latest refusal (ph_error), or 0 */
     VERB_REGISTERS,       /* the result is the number of times the agent joined a router */
     VERB_FLUSH,
     VERB_CLOSE,   /* stops the protocol at once, and closes the socket */
     VERB_ABANDON, /* like VERB_CLOSE, without a deregister or a state event */
     VERB_FLUSH_FEEDS,
     /* Like VERB_ALL_SENT, but waits only for the pub/sub messages sent before VERB_FLUSH_FEEDS. The
-     * result is 1 if the wait has ended although a live subscriber has not acknowledged them. */
+     * result is 1 if the wait has ended although a live subscriber may still lack some. */
     VERB_PUBLISHED,
     /* Like VERB_DRAIN, and also passes conversations to other providers. binding_call.number is 1
      * if the application runs the requests of a conversation one at a time, and skips those that

@@ -9,8 +9,9 @@
 #include "host/credentials.h"
 #include "host/libcrypto.h"
 
-/* Limit on acknowledged messages in flight whose result no call is waiting for (VERB_POST). At the
- * limit, has_room_for() applies backpressure. */
+/* Limit on messages in flight that have a ticket but no call waiting for their result (VERB_POST,
+ * and some VERB_SEND). At the limit, has_room_for() applies backpressure, except to destinations
+ * with few bytes in flight. */
 enum { POSTS_MAX = 100000 };
 
 static void keep_text(void* text, ph_error what, const char* cause) {

@@ -50,8 +50,8 @@ void ph_sockets_read(ph_sockets* sockets) {
     const uint64_t datagrams_before = transport->datagrams;
     transport_read_ready(transport, readable);
     /* Each call reads one batch of datagrams, so that a flood cannot starve the event loop. If
-     * input remains, an edge-triggered loop needs a new event. The system call that checks for more
-     * input is skipped after a short, non-empty read of the only ready UDP socket. */
+     * input remains, an edge-triggered loop needs a new event. A short, non-empty read of the only
+     * ready UDP socket proves that none remains, which saves the system call that checks. */
     const bool is_empty = transport->drained && transport->datagrams != datagrams_before &&
                           transport->gates == NULL && readable == 1U << transport->joined;
     if (SYSTEM_HAS_POLLER_FD && !is_empty && poller_wait(&transport->poller, NULL) != 0) {

@@ -100,8 +100,8 @@ static inline ph_error error_from_wire(uint8_t code) {
 enum { TAKEN = 1, HELD, PARTIAL, REFUSED, NOT_SEEN, READY, RETURNED };
 
 /* The message id field of an ACK frame reports the provider's queue. It holds the id of the oldest
- * queued request from the ACK's recipient, NONE_QUEUED if there is none, or QUEUE_NOT_TOLD if the
- * ACK says nothing about the queue. */
+ * queued request from the ACK's recipient, NONE_QUEUED if none has waited long enough to be
+ * reported, or QUEUE_NOT_TOLD if the ACK says nothing about the queue. */
 enum { QUEUE_NOT_TOLD, NONE_QUEUED };
 
 /* Flags of an ACK frame. IS_DRAINING: the provider is draining. HANDS_OVER: it passes its
@@ -136,9 +136,9 @@ enum { TLV_LIMIT = 9 };
 
 enum { TLV_DRAINED = 58 }; /* in an `ack` frame: an operator has drained the agent */
 
-/* TLVs in the error for a message that a router's policy has refused. TLV_REJECTED: which records
- * of a batch were refused. TLV_BEGIN_AGAIN: restart the fragmented message. TLV_STANDING: the age
- * of the policies in ms. */
+/* TLVs in the errors of a router's policies. TLV_REJECTED: which records of a batch were dropped or
+ * redirected. TLV_BEGIN_AGAIN, in the error overloaded: restart the fragmented message.
+ * TLV_STANDING: the age of the policies in ms. */
 enum { TLV_REJECTED = 12, TLV_BEGIN_AGAIN, TLV_STANDING };
 
 /* The wait in ms before a retry; in the errors rate-limited and overloaded. */

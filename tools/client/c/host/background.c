@@ -32,7 +32,7 @@ static const uint64_t kHeldBackMax = 500;
 /* State of the background thread. Lock order: process.lock, then a connection's lock. */
 static struct {
     pthread_mutex_t lock;
-    struct wakeup news; /* set when the list `unattended` gains a connection */
+    struct wakeup news; /* set when `unattended` gains a connection, or `all` becomes empty */
     struct link all, unattended;
     bool has_lost_one;  /* a connection has closed since the thread began to poll */
     struct wakeup wake; /* wakes the background thread; open while that thread runs */
@@ -134,8 +134,8 @@ static void work(struct connection* connection, bool has_read, uint64_t now) {
 
 void connection_called(struct connection* connection, bool is_awaited, uint64_t now) {
     connection->calls = now < connection->traffic_at + kTicksFor ? connection->calls + 1 : 0;
-    /* If the application awaits no result (a one-way send), delay the output only after FEW_CALLS
-     * calls in a row: an application may exit right after sending a few messages. */
+    /* Delay an unacknowledged send (`is_awaited` is false) only after FEW_CALLS calls in a row: an
+     * application may exit right after sending a few messages. */
     const bool follows =
         now < connection->called_at + kCallsFollow && (is_awaited || connection->calls > FEW_CALLS);
     connection->called_at = connection->traffic_at = now;

@@ -32,7 +32,7 @@ struct connection {
     ph_core* core;
     struct transport transport;
     bool closed;
-    bool wants_room; /* a send found the queue full; EVENT_ROOM will tell when to retry */
+    bool wants_room; /* a send or flush must wait; EVENT_ROOM will tell when to retry */
     bool holds_back; /* output is being delayed, to be sent in one batch with later output */
     bool neglected;  /* the background thread found datagrams that the application left unread */
     bool has_news;   /* the inbox became non-empty since the application last took the events */
@@ -72,8 +72,8 @@ void connection_note_messages(struct connection* connection);
  * least 0.5 ms, so that messages from new senders get their turn in the inbox's round-robin. */
 void connection_catch_up(struct connection* connection, uint64_t now);
 /* Call it after each application call into the core. Sends the resulting datagrams, or delays them
- * for batching if calls follow each other closely. `is_awaited`: the application waits for the
- * outcome of the call. */
+ * for batching if calls follow each other closely. `is_awaited` is false for an unacknowledged
+ * send, which is delayed only after a long series of calls. */
 void connection_called(struct connection* connection, bool is_awaited, uint64_t now);
 /* Sends all delayed output. */
 void connection_flush(struct connection* connection, uint64_t now);

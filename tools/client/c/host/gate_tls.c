@@ -18,8 +18,8 @@ struct file_mark {
     uint64_t device, inode, bytes, changed_at, changed_at_ns, is_systems;
 };
 
-/* The most recently created SSL_CTX, which the agents of a process share because loading the
- * system's CA certificates takes 50 ms. Guarded by lock_lists(). */
+/* One cached SSL_CTX, which the agents of a process share because loading the system's CA
+ * certificates takes 50 ms. Guarded by lock_lists(). */
 static void* last_context;
 static struct file_mark last_mark;
 

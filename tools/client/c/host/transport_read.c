@@ -97,7 +97,7 @@ enum { BUSY_READS = 16 };
 
 static const uint64_t kBusyWait = 10 * MS; /* a read is late if a datagram waited this long */
 static const uint64_t kBusyFor = 250 * MS;
-/* Minimum RTO before backoff while the host is short of CPU time. */
+/* Minimum first RTO on paths with few frames in flight, while the host is short of CPU time. */
 static const uint64_t kBusyTimeout = 200 * MS;
 
 /* When a read last found a datagram that had waited kBusyWait, and the number of such reads in the

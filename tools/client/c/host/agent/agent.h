@@ -14,11 +14,12 @@ enum {
     FOLLOWS_US = 20,        /* a message this soon after the previous one may wait for batching */
     FIRST_LINGER_US = 50,   /* longest wait in the send queue at the start of a burst */
     LINGER_US = 200,        /* longest wait in the send queue later in a burst, and of a reply */
-    /* If the timer that wakes the agent's thread is set earlier than needed, it is postponed only
-     * when it would fire within this time. */
+    /* If the timer that wakes the agent's thread is set earlier than needed, it is postponed once
+     * it would fire within this time. A thread that starts to wait adds its expected wait. */
     ALARM_NEAR_US = 100,
     /* After an application thread has read the socket, the agent's thread ignores the socket for
-     * this long, because the application will probably read again. */
+     * this long if allows_grace() is true, because the application will probably read again. After
+     * a request, an agent without offers uses a longer period; see end_reading(). */
     GRACE_US = 1000,
     /* If an application thread that reads the socket is this late in waking up, it counts as stuck
      * (perhaps in a signal handler), and the agent's thread takes over. */
@@ -73,7 +74,7 @@ struct send_queue {
 struct polling {
     uint64_t due_at;       /* when agent_work_without_alarm() must next run */
     uint64_t flush_at;     /* when the agent's thread flushes the send queue, or NEVER */
-    bool callers_read;     /* only application threads read the socket, not the agent's thread */
+    bool callers_read;     /* the agent's thread does not watch the message socket */
     uint64_t grace_until;  /* when callers_read ends, unless the application reads again */
     struct waiter* reader; /* the application thread that is watching the socket, or NULL */
     bool reader_sleeps;
@@ -122,8 +123,8 @@ struct ph_agent {
     pthread_mutex_t queue_lock; /* taken before `lock` */
     struct send_queue queue;
     pthread_mutex_t lock; /* guards the core and the members below, except `taken` */
-    /* Senders must check for room: too many bytes are unacknowledged, or the socket buffer or a
-     * pub/sub send window is full. */
+    /* Senders must check for room: too many bytes are unacknowledged, the socket buffer is full, or
+     * no further pub/sub feed can be created (feeds_are_full()). */
     atomic_bool full;
     atomic_bool ended;
     atomic_bool polled;       /* the application has called ph_fd() */

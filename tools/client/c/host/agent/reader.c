@@ -8,13 +8,15 @@
 /* A busy-wait in which nothing arrived suspends busy-waiting for this many times its duration. */
 enum { SPIN_PAUSE = 16 };
 
-/* After a request of an agent without offers, the agent's thread leaves the socket alone for this
- * many times the request's wait, so that a loop of requests seldom has to reset its timer. */
+/* After a request of an agent without offers, the agent's thread may leave the socket alone for
+ * this many times the request's wait, at most kQuiet, so that a loop of requests seldom has to
+ * reset its timer. */
 enum { GRACE_WAITS = 8 };
 
 static const uint64_t kSpinPauseMax = 1000 * MS;
-/* Shortest time for which the agent's thread leaves the socket alone after a request, if the agent
- * has no offers. A timer that expires after the kernel's next tick is cheap to set. */
+/* If the agent's thread leaves the socket alone after a request and the agent has no offers, it
+ * plans to do so for at least this long. A timer that expires after the kernel's next tick is cheap
+ * to set. */
 static const uint64_t kLongGrace = 5 * MS;
 /* After this long without a datagram, a waiting application thread leaves the socket to the agent's
  * thread and sleeps on a semaphore. */
