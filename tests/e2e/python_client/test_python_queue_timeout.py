@@ -62,7 +62,8 @@ async def main():
         await agent.send("job", b"last", acknowledge=True)
 asyncio.run(main())
 """)
-    assert caller.lines() == ["True None" if release == releases.FIRST else "True overloaded"]
+    has_codes = release not in ("0.1.0", "0.2.0")  # Failed.code is new in 1.1.0
+    assert caller.lines() == ["True overloaded" if has_codes else "True None"]
     provider.go_on()
     assert [provider.line(), provider.line()] == ["hold", "last"]
 
