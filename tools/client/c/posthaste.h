@@ -738,8 +738,8 @@ enum {
     PH_SECRET_MAX = 256
 };
 
-/* The cryptographic functions that a core calls. Each writes its result to `to`, and returns false
- * if it fails. A core without a key uses only `random`. */
+/* The cryptographic functions that a core calls. Each writes its result to `to`. A return value of
+ * false means that it has failed. A core without a key uses only `random`. */
 typedef struct ph_crypto {
     /* Writes up to 256 unpredictable bytes. */
     bool (*random)(void* context, void* to, size_t bytes);

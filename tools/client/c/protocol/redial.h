@@ -23,7 +23,9 @@ struct redial {
     /* NOT_CONNECTED: when the next attempt starts. CONNECTING: when the attempt times out.
      * CONNECTED: when the connection opened. */
     uint64_t at;
-    uint64_t pause;   /* microseconds between attempts; doubles with each failure */
+    /* The pause between attempts in microseconds, before backoff and jitter. It doubles with each
+     * failure, up to kPauseMax. */
+    uint64_t pause;
     uint64_t used_at; /* when the core last used the gate; 0: never */
     /* When the first request to the router was sent since the gate last sent any bytes; 0 if none
      * was. */

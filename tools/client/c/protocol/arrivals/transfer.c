@@ -13,8 +13,8 @@ enum {
     OPEN_BYTES_MAX = 64 << 20, /* reassembly buffer for all incomplete messages */
     SHORT_BYTES = 4 << 20,     /* extra buffer for messages of up to FIRST_FRAGMENTS fragments */
     TRANSFERS_MAX = 1024,
-    /* Limit in bytes on a reassembled batch. A batch is built to fit one datagram, and is
-     * fragmented only if the path MTU shrinks afterwards. */
+    /* Limit in bytes on a reassembled batch. A batch is built to fit one datagram, but may be
+     * fragmented later, for example if the path MTU shrinks. */
     BATCH_MAX = 64 << 10,
     /* An ACK is sent after this many fragments, or after kFragmentsWait. */
     FRAGMENTS_PER_ACK = 8,

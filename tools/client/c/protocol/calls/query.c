@@ -16,8 +16,8 @@
 static const uint64_t kDiscover = 100 * MS;
 
 /* Flags in TLV_FORMERS of a query response. HAS_ALL_FORMERS: the router knows all providers that
- * have left. IS_NARROWED: the response lists only the providers that routers may have chosen for
- * one conversation. */
+ * have left. IS_NARROWED: the response lists only the providers that this router may have chosen
+ * for one conversation. */
 enum { HAS_ALL_FORMERS = 1, IS_NARROWED = 2 };
 
 /* Gives an application's query a ticket and sends it. Returns the ticket, or 0 if `query` is

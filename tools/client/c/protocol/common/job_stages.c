@@ -2,8 +2,8 @@
 /* Tracks the stage of each accepted request, and computes the queue status for its caller. */
 #include "protocol/common/common.h"
 
-/* ACKs tell a caller that its request is queued only after the request has waited this long. If a
- * handler is free, the request starts sooner. */
+/* Unless the agent is draining, ACKs tell a caller that its request is queued only after the
+ * request has waited this long. If a handler is free, the request starts sooner. */
 static const uint64_t kQueued = 1 * MS;
 /* Replaces kQueued while requests start at 1,000 per second or more. */
 static const uint64_t kFastQueue = 1000 * MS;

@@ -28,8 +28,9 @@ static const uint64_t kSeriesGap = 200 * MS;
 static const double kAckDelay = 1 * MS;
 static const double kCredit = 1 * MS; /* unused sending time that may be spent in one burst */
 static const double kWindowMin = 1.0 / 16, kPauseMax = 250 * MS;
-/* After a loss, the pacer's window (frames per RTT) is multiplied by kDecrease. Its additive
- * increase is kIncrease frames per RTT. A single flow's congestion window uses the same values. */
+/* On congestion, the pacer's window (frames per RTT) is multiplied by kDecrease, or by as little as
+ * 1/2 if few frames are delivered. Its additive increase is kIncrease frames per RTT. The
+ * congestion window for a single destination uses the same two constants. */
 static const double kDecrease = 0.7, kIncrease = 0.5;
 static const double kFastIncrease = 0.25;
 /* Without queueing delay, a loss rate below this counts as random loss, not as congestion. */

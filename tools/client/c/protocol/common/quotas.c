@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Divides each resource limit (inbox space, handlers, reply bytes) among the tenants that use it,
- * and a tenant's quota among its senders. Any sender may use the first 15/16 of a limit. The last
- * sixteenth is reserved for senders below their quota, so the sender that holds the most is the
- * first to wait. */
+/* Divides each resource limit (such as inbox space, handlers or reply bytes) among the tenants that
+ * use it, and a tenant's quota among its senders. Any sender may use the first 15/16 of a limit.
+ * The last sixteenth is reserved for senders below their quota, so the sender that holds the most
+ * is the first to wait. */
 #include <stdlib.h>
 
 #include "protocol/common/common.h"

@@ -722,7 +722,7 @@ static uint64_t beat_after_update(const struct registration* r, uint64_t now) {
 }
 
 /* Stores the token for stats reports from an `ack` frame. Returns whether the token has changed,
- * which means that the router has restarted or is a different router. */
+ * which means a new session or another router process. */
 static bool take_stats_token(ph_core* core, const struct frame* router_ack) {
     const uint32_t before = core->stats.token;
     if (!adds_offers(&core->registration) || has_tlv(router_ack, TLV_STATS_TOKEN)) {

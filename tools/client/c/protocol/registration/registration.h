@@ -218,8 +218,8 @@ void router_check_note_heartbeat(struct registration* registration, unsigned los
 uint64_t router_check_next_sample(const struct router_checks* router_checks, uint64_t now);
 /* Records a move to another router. `returned`: a failback to one that is earlier in the list. */
 void router_check_moved(struct router_checks* router_checks, bool returned, uint64_t now);
-/* Pauses the checks of other routers, after a router that seemed better did not accept the
- * agent. */
+/* Delays the next pass over the routers to check, after a router that seemed better did not accept
+ * the agent. */
 void router_check_failed(struct router_checks* router_checks, uint64_t now);
 /* Records that a checked router has told the agent to retry at the time `at`. The next pass over
  * the routers begins then. */
@@ -272,7 +272,7 @@ struct query {
     bool unsettled;      /* the router's tables may not have converged */
     bool incomplete;     /* the router was unsettled, and did not flag a page as COMPLETE */
     bool lacks_departed; /* the router may not know all providers that have left */
-    /* The result has only the providers that routers may have chosen for one conversation. */
+    /* The result has only the providers that the router may have chosen for one conversation. */
     bool is_narrowed;
     bool asked_again; /* already sent again after the error unknown-capability */
     bool small;       /* pages are limited to SMALL_PAGE_BYTES */

@@ -108,8 +108,8 @@ static unsigned hellos_needed(const struct registration* r, uint64_t now) {
     if (r->router_checks.suspects_loss) {
         return HELLOS_AFTER_LOSS;
     }
-    /* This is a failback. The agent may have left that router because packet loss made it seem
-     * dead, so an active agent tests it with several hellos. */
+    /* An agent that fails back may have left the checked router because packet loss made it seem
+     * dead, so an active agent tests that router with several hellos. */
     return measures_loss(r, now) ? HELLOS_TO_RETURN : 1;
 }
 

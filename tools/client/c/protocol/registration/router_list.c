@@ -190,7 +190,9 @@ uint64_t router_list_start(struct router_list* list, ph_core* core, uint64_t now
     }
     if (list->entry_count != 0 && (!running || now >= list->start_at)) {
         core->registration.may_try = true;
-        core->registration.next_at = now + TRY_MS * MS; /* the first register is sent now */
+        /* The first register frame has waited in the output queue for an address, and is sent now.
+         * Count its retransmission time (`next_at`) from now. */
+        core->registration.next_at = now + TRY_MS * MS;
         list->state = ROUTERS_READY;
     } else if (!running) {
         core_event(core, &(ph_event){.kind = PH_STATE, .state = PH_REFUSED, .error = PH_INVALID});

@@ -33,7 +33,8 @@ struct router_list {
     struct router_name* names;
     struct router_entry* entries; /* in the order of the names */
     unsigned name_count, entry_count;
-    /* The count of router changes (registration.moves) at the last router_list_follow(). */
+    /* The value of registration.moves (how often the agent has turned to a router, even to the same
+     * one again) at the last router_list_follow(). */
     unsigned moves;
     uint64_t start_at; /* when to stop waiting for slow lookups */
 };
@@ -54,8 +55,8 @@ void router_list_update(struct router_list* list,
                         unsigned name,
                         const struct router_address* found,
                         unsigned count);
-/* Requests new DNS lookups of the router names if the agent has changed routers since the last
- * call. */
+/* Requests new DNS lookups of the router names if the agent has given up on a router since the last
+ * call, even if that is its only router. */
 void router_list_follow(struct router_list* list, const ph_core* core, uint64_t now);
 /* Changes the list's state from ROUTERS_PENDING to ROUTERS_READY once all DNS lookups have ended,
  * or at `start_at` if there is an address by then. If the lookups yield no address, the state
