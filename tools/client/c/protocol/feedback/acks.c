@@ -146,8 +146,8 @@ static void taken(ph_core* core, struct delivery* delivery, const struct ack* r)
             fragments_arrived(core, first, NULL, 1, r->delay);
             conclude(core, first);
             if (first != delivery && core->registration.takes_marks && asks_again(first)) {
-                /* The request has arrived but its reply has not. The reply may be lost, and the
-                 * provider retains it until this caller asks again. */
+                /* The request has arrived but its reply has not. The reply may be lost, and a ping
+                 * makes the provider resend the replies that it has retained. */
                 provider_ping(core, r->peer);
             }
         }

@@ -356,8 +356,8 @@ void errors_frame(ph_core* core, const struct frame* frame) {
         return;
     }
     /* Ignore the error if the transmission that it refers to was already refused. Only first
-     * fragments have attempt numbers, so an error without one may be for a retransmitted later
-     * fragment, and is not checked. */
+     * fragments have attempt numbers, so once fragments have been resent, an error without one may
+     * be for a retransmitted later fragment, and is not checked. */
     if ((attempt != 0 || !delivery->fragments.resent) && !close_attempt(delivery, attempt)) {
         return;
     }

@@ -8,8 +8,8 @@
 #include "protocol/transport/transport.h"
 
 enum {
-    /* A bundle is a buffer of consecutive messages. Each new one is twice as large as the contents
-     * of the previous one, up to this size, unless a single message needs more. */
+    /* A bundle is a buffer of consecutive messages. A new one is normally twice as large as the
+     * contents of the previous one, up to this size, unless a single message needs more. */
     BUNDLE_BYTES = 64 << 10,
     RETAINED_MAX = 1 << 20, /* bytes per feed kept after all ACKs, for new subscribers */
     /* Bytes of sent messages kept per feed while a subscriber may still need them: one that the

@@ -25,7 +25,8 @@ enum { SPARE_SUBSCRIBERS = 8 };
 /* Interval between subscriber queries while a feed sends a burst, per page of the subscriber
  * list. */
 static const uint64_t kRefresh = 20 * MS;
-/* A subscriber is forgotten once the router has not listed it for this long. */
+/* A subscriber that the router no longer lists is forgotten after this long. If it has sent no ACK
+ * or has left the feed, it is forgotten at once. */
 static const uint64_t kForget = 10000 * MS;
 /* For this long after a feed's last frame, the publisher keeps querying for the return of an absent
  * subscriber, unless that subscriber's router will itself tell it that it may have missed
@@ -294,8 +295,8 @@ static void forget_absent(ph_core* core, struct feed* feed) {
 }
 
 /* Records that the subscribers are now known for all frames sent before the query began.
- * `unsettled`: the router's tables may not have converged, so the list may lack subscribers, and
- * those frames do not count in `verified_frames`. */
+ * `unsettled`: the router's tables may not have converged, so the list may lack subscribers, even
+ * ones that an earlier list had. `verified_frames` then does not advance, and may be reset. */
 static void note_coverage(struct feed* feed, bool unsettled, uint64_t now) {
     if (!unsettled) {
         feed->verified_frames = feed->listed_frames;

@@ -152,8 +152,9 @@ void member_confirms(struct member* member, uint64_t frames) {
                           max_u64(member->window, 2 * (uint64_t)member->receive_window));
     member->growth %= each;
     if (member->lead != 0 && member->lead != BYPASSED) {
-        /* While a lagging subscriber catches up, new frames are sent at half the rate of its ACKs.
-         * Otherwise it would indefinitely get every frame twice: new, and as a retransmission. */
+        /* While a lagging subscriber catches up, one new frame is sent per two that it
+         * acknowledges. Otherwise it would indefinitely get every frame twice: new, and as a
+         * retransmission. */
         member->lead -= min_u64(member->lead, (frames + 1) / 2);
         /* A subscriber that catches up acknowledges retransmissions a window at a time, which makes
          * the others wait longer. To compensate, reduce `debt`, the delay charged to it. */

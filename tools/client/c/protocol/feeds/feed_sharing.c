@@ -86,8 +86,7 @@ bool sharing_holds_back(const ph_core* core, const struct feed* feed) {
 }
 
 /* Counts a retransmission to all subscribers as failed if this subscriber still lacks the frame but
- * got the poll sent right after it. That rules out congestion, which would probably have dropped
- * both. */
+ * got the poll sent right after it. Congestion would probably have dropped both. */
 static void count_failed_round(struct sent* frame, const struct member* member) {
     if (frame->shared_at != 0 && member->responded_at >= frame->shared_at &&
         member->responded_at < frame->shared_at + kBehind) {
@@ -135,8 +134,9 @@ uint64_t sharing_decide(ph_core* core, struct feed* feed, struct member* member)
     const bool nobody_has_it =
         survey.have == 0 && survey.sampled > 1 && core->now >= frame->at + LAZY_MS * MS;
     const size_t quorum = !congested ? 3 + survey.sampled / 8 : nobody_has_it ? 1 : 2;
-    /* Do not retransmit to all for a slow subscriber that is far behind, if at least as many
-     * subscribers have the frame as lack it: the duplicates would burden the fast ones. */
+    /* Without congestion, do not retransmit to all for a slow subscriber that is far behind, if at
+     * least as many subscribers have the frame as lack it: the duplicates would burden the fast
+     * ones. */
     const bool is_laggard = (member->lead != 0 || member->state != KEEPS_UP) && !congested &&
                             survey.have >= survey.miss &&
                             feed->frames - member->frame > FEED_WINDOW_MAX / 4;

@@ -105,9 +105,10 @@ static void count_awaited(const struct feed* feed,
     }
 }
 
-/* Checks a subscriber that has sent no ACK, and polls it if due. A basic client (one not listed as
- * extended) may pass a poll to its application as if it were a message. It is therefore polled only
- * after a fragmented message, whose raw fragments that application has received as well. */
+/* Checks a subscriber that has sent no ACK, and polls it if due. One that is not listed as extended
+ * may be a basic client, which may pass a poll to its application as if it were a message. It is
+ * therefore polled only after a fragmented message, whose raw fragments that application has
+ * received as well. */
 static void review_unconfirmed(ph_core* core,
                                struct feed* feed,
                                struct member* member,

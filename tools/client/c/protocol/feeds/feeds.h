@@ -292,7 +292,7 @@ bool piece_read(struct piece* piece, const struct frame* frame, uint64_t now);
  * there is no room for it. */
 void subscription_take(ph_core* core, struct subscription* subscription, const struct piece* piece);
 /* Delivers the buffered frames that are now in order. Missing messages before `subscription->floor`
- * will never be retransmitted, and are counted as missed. */
+ * are no longer awaited, and are counted as missed. */
 void subscription_release(ph_core* core, struct subscription* subscription);
 /* Writes up to FEED_GAPS_MAX missing ranges at `at`, and returns the end of the output. Stops at a
  * gap if the frame after it arrived later than the time `known_by`, since so recent a gap may be

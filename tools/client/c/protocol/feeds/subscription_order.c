@@ -133,8 +133,8 @@ static struct subscription* heaviest_of(const struct link* by_step) {
     return heaviest;
 }
 
-/* Frees `bytes` of reassembly memory. Evicts incomplete messages of a publisher that holds more
- * memory than this subscription's publisher, or else messages that arrive slowly. If this
+/* Makes room for `bytes` in reassembly memory. Evicts incomplete messages of a publisher that holds
+ * more memory than this subscription's publisher, or else messages that arrive slowly. If this
  * subscription's message was itself evicted as slow, it evicts no slow message, or slow messages
  * would displace each other indefinitely. False: there is no room. */
 static bool find_long_room(ph_core* core, const struct subscription* subscription, size_t bytes) {
@@ -282,8 +282,9 @@ static void drop_piece(ph_core* core, struct subscription* subscription, struct 
     free(piece);
 }
 
-/* Frees `bytes` in the reorder buffers by dropping the highest-numbered frames of a publisher that
- * has more bytes buffered than this subscription's publisher. False: there is no such publisher. */
+/* Makes room for `bytes` in the reorder buffers by dropping the highest-numbered frames of a
+ * publisher that has more bytes buffered than this subscription's publisher. False: there is no
+ * such publisher. */
 static bool find_held_room(ph_core* core, const struct subscription* subscription, size_t bytes) {
     while (core->subscriptions.stocks[FEED_HELD].used + bytes > HELD_BYTES_MAX) {
         struct subscription* const loser =

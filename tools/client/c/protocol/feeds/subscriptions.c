@@ -29,8 +29,8 @@ enum { PROMPT_REMINDERS = 8 };
 static const uint64_t kLazy = 100 * MS;
 /* Caps on the interval at which an ACK that reports missing messages is repeated: in microseconds
  * per subscriber of the feed, and overall. A random delay adds up to as much again. 1,000
- * subscribers then send about 1,500 such ACKs per second, and each stays below the 1 s after which
- * a publisher disregards a reported gap. */
+ * subscribers then send about 1,500 such ACKs per second, and the interval stays below the 1 s
+ * after which a publisher disregards a reported gap. */
 static const uint64_t kReminderPerSubscriber = 450, kReminderMax = 450 * MS;
 /* The path to the router counts as lossy for this long after a retransmission to it. */
 static const uint64_t kLossyFor = 5000 * MS;
@@ -60,9 +60,9 @@ static bool is_offered(const ph_core* core, const char* name) {
 }
 
 /* Returns the time since this agent offered the capability, from which the publisher derives the
- * first message that it should get. Capped at the time since `released_at`, the last activity of
- * any subscription deleted as idle: if such a feed resumes, the messages already received must not
- * count as missed. */
+ * first message that it should get. Capped at the time since `released_at`, which is later than
+ * the last frame of every subscription deleted as idle: if such a feed resumes, the messages
+ * already received must not count as missed. */
 static uint64_t subscription_age(const ph_core* core, const struct subscription* subscription) {
     return min_u64(offers_age(&core->offers, subscription->to.capability, core->now),
                    core->now - core->subscriptions.released_at);

@@ -55,7 +55,8 @@ static inline bool is_of_feed(const struct frame* frame) {
 }
 
 /* Returns the ACK spread: the longest random delay, in microseconds, that each of this many
- * subscribers adds to its ACKs, so that they do not overflow the publisher's socket. */
+ * subscribers adds to an urgent ACK of data frames, so that the ACKs do not overflow the
+ * publisher's socket. */
 static inline uint64_t spread_of(size_t subscribers) {
     return subscribers > 64 ? 20 * (uint64_t)subscribers : 0;
 }
@@ -175,7 +176,7 @@ struct member {
     uint64_t debt;           /* total time for which it has delayed other subscribers; decays */
     bool must_respond;       /* poll the subscriber at `ask_at` even if it lacks no frames */
     uint64_t ask_at, wait;
-    unsigned asks; /* polls sent while the subscriber was UNCONFIRMED and not `extended` */
+    unsigned asks; /* polls sent while it was UNCONFIRMED that count towards ASKS_MAX */
     /* Congestion window in frames, and ACKed frames that count towards its next increase. */
     unsigned window, growth;
     uint64_t recovery; /* losses before this position have already shrunk the window; 0 if none */
@@ -222,7 +223,7 @@ struct member {
     unsigned retransmits; /* frames retransmitted since the last repair round ended */
     unsigned tries;       /* series of retransmissions that have not advanced `next` */
     /* Size in bytes of the largest path MTU probe (padded status frame) that the subscriber has
-     * received since `next` last advanced. */
+     * received. Reset when `next` advances, and by try_otherwise(). */
     unsigned longest;
     /* The publisher does not bypass this subscriber (see BYPASSED) before this time, because path
      * MTU probes have recently failed to reach the subscriber. */
@@ -291,8 +292,8 @@ struct feed {
      * continue and a subscriber can count the messages that it has missed. */
     bool had_subscribers;
     bool unconfirmed; /* a live subscriber may lack frames without knowing it */
-    /* Frames sent when the application was last told that subscribers had failed to confirm
-     * them. */
+    /* Snapshot of the running count `frames`, taken when a failure (the feed was still
+     * `unconfirmed`) was last reported to the application; 0 if none was reported. */
     uint64_t failed_frames;
 
     /* Times of the last and the next scheduled check of the subscribers. That check computes the
@@ -597,8 +598,8 @@ struct subscription {
     uint8_t priority;
 
     bool placed; /* the subscriber knows at which message of the feed it starts */
-    /* The subscription is kept although idle: this agent was unreachable for a while, so the next
-     * frame may reveal missed messages. */
+    /* The subscription is kept although idle: this agent may have been unreachable since the feed's
+     * last frame, so the next one may reveal missed messages. */
     bool is_retained;
     bool left; /* this agent no longer offers the capability */
     bool full; /* a frame waits for buffer space, so ACKs state a receive window of 0 */
@@ -623,7 +624,7 @@ struct subscription {
     uint64_t untold;     /* missed messages not yet reported in an event */
 
     uint64_t heard_at, ack_at, reminded_at;
-    uint64_t period;      /* when this feed was last counted as active; see bursts.period */
+    uint64_t period;      /* bursts.period in which this feed was last counted as active */
     unsigned subscribers; /* the feed's subscriber count; 0 if unknown */
     /* ACKs repeated to ask for missing messages, since the last progress or poll from the
      * publisher. */
