@@ -99,8 +99,8 @@ struct ph_core {
     uint64_t seed;      /* random seed for hash tables */
     uint32_t incarnation;
     uint64_t coming_ticket; /* the next ticket, an id that matches a call with its result event */
-    /* Default conversation id of messages to an agent's id. Since they all share it, the messages
-     * in a batch need not carry ids of their own. */
+    /* Default conversation id of one-way messages to an agent's id. Since they all share it, the
+     * messages in a batch need not carry ids of their own. */
     uint64_t own;
     uint64_t random_key[2], random_count;
     bool has_random_key;

@@ -107,8 +107,8 @@ struct batching {
  * struct combines the results of all searches for one message. See deliveries/suspects.c. */
 struct search_history {
     uint64_t first_at; /* when the message that is searched for was first transmitted */
-    /* Before any search began, the known providers were already sent status probes, which ask
-     * whether they have the message. This is called a survey, and happens only once. */
+    /* Ahead of a search, the known providers were sent status probes, which ask whether they have
+     * the message. This is called a survey, and happens only once. */
     bool surveyed;
     struct link survey; /* the survey's status probes, linked by their search.link */
     ph_id* cleared;     /* providers that do not have the message, sorted */
@@ -161,8 +161,8 @@ struct fragments {
     /* SEND_FIRST_ONLY: only the first fragment is sent until an ACK arrives. */
     enum ONE_BYTE { SEND_ALL, SEND_FIRST_ONLY } mode;
 
-    /* A fragment other than the first was retransmitted, so a router error may refer to that
-     * fragment instead of the first. */
+    /* A fragment other than the first was retransmitted, or the message was refragmented after it
+     * may have arrived. A router error then need not refer to the current first fragment. */
     bool resent;
     bool disabled_jumbo;   /* a missing ACK for this message disabled jumbo datagrams on the path */
     size_t payload_bytes;  /* the message's data, plus its application headers if they are sent */
@@ -202,8 +202,8 @@ struct retry {
     uint64_t wait, at;
     /* Why the message was last refused, as a ph_error. An ACK for the message clears it. */
     uint8_t refusal;
-    /* How often the message was readdressed to its capability because the selected provider refused
-     * it or was unreachable. */
+    /* How often the message was dispatched anew, usually to its capability, because its provider
+     * refused it or was unreachable. */
     unsigned bounces;
 };
 
@@ -233,7 +233,8 @@ struct delivery {
     /* Incarnation (random id of the running client) of the provider that gave the request back
      * without starting it; 0 if none. */
     uint32_t returned_by;
-    /* The error to report if the deadline passes and the message has certainly not arrived. */
+    /* The error to report if the deadline passes and the message has certainly not arrived, unless
+     * a router error or a rate limit explains the failure. */
     ph_error timeout_error;
     uint64_t deadline;
     uint64_t idle_timeout; /* each ACK moves the deadline this far ahead; 0 for a fixed deadline */
@@ -384,7 +385,8 @@ static inline unsigned strategy_of(const struct delivery* request) {
 }
 
 /* The state that requests with this capability and load-balancing strategy share, to find a
- * provider with an idle handler. NULL until a provider has accepted such a request. */
+ * provider with an idle handler. NULL until a provider has accepted such a request that may move to
+ * another provider. */
 static inline struct pool* pool_of(const struct delivery* request) {
     return request->origin->pools[strategy_of(request)];
 }
@@ -456,8 +458,9 @@ struct sequence {
     /* A request that is moving away from an unresponsive provider, or NULL. Later messages of the
      * conversation wait until another provider has this request. */
     struct delivery* departed;
-    /* Deliveries that the receiver has refused for lack of buffer space. Whenever another message
-     * of the sequence arrives at the receiver, two of them are resent. */
+    /* Deliveries that the receiver has temporarily refused, typically for lack of buffer space,
+     * while an earlier one was still open. Whenever another message of the sequence arrives at the
+     * receiver, up to two of them are resent. */
     struct link parked;
     uint64_t heard_at;
 };
@@ -557,8 +560,9 @@ struct deliveries {
     size_t bytes;         /* total size of the messages that have not arrived, excluding probes */
     size_t batched_bytes; /* size of the acknowledged messages that wait in unsent batches */
     size_t own_bytes;     /* like `bytes`, but not counting replies */
-    /* Set when the unACKed data has fallen far enough below a send limit. The host (the I/O layer)
-     * then wakes blocked senders and clears this flag. */
+    /* Set when a blocked sender may be able to continue, for example because the unACKed data has
+     * fallen to half of a send limit. The host (the I/O layer) then wakes blocked senders and
+     * clears this flag. */
     bool has_room;
     uint64_t progress;   /* counter that grows when messages or fragments are ACKed */
     size_t lost;         /* messages lost since the last ph_core_failure() */
@@ -580,7 +584,8 @@ enum {
     /* A request with the retry policy PH_IF_SILENT goes to another provider once its provider has
      * not responded for this long. */
     IF_SILENT_MS = 2000,
-    /* Timeout for batching messages to a capability when the application has asked for no ACKs. */
+    /* Delivery timeout of a batch of messages to a capability, if the application has asked for no
+     * ACKs. */
     ONCE_MS = 3000,
 };
 

@@ -88,12 +88,13 @@ struct call {
     ph_context context;
     bool has_conversation; /* the application has specified a conversation id, which may be 0 */
     bool in_parts;
-    /* The call may fail with PH_NOT_DELIVERED. False for a plain call without a ph_context, which
-     * keeps to the errors of release 0.1.0. */
+    /* If the request times out and has certainly not arrived, it fails with PH_NOT_DELIVERED
+     * instead of PH_NO_ANSWER, unless a router error explains the failure. False for a plain call
+     * without a ph_context. Release 0.1.0 lacks PH_NOT_DELIVERED. */
     bool tells_undelivered;
     uint64_t timeout;
-    /* With NO_RECEIPT, a one-way message ignores `timeout`, and fails only after IDLE_TIMEOUT_MS
-     * without an ACK. */
+    /* With NO_RECEIPT, a one-way message ignores `timeout`, and instead times out after
+     * IDLE_TIMEOUT_MS without an ACK. */
     enum receipt_kind receipt;
 };
 

@@ -83,8 +83,9 @@ struct job {
     uintptr_t handler_thread; /* the thread that has received the request; unused by the core */
     /* While the handler waits to send more reply parts, the application takes no other message. */
     bool holds_up;
-    /* Reply parts may exceed the usual limits, up to AHEAD_BYTES_MAX, so that a slow caller does
-     * not keep the handler from finishing. */
+    /* Reply parts may exceed the usual limits, so that a slow caller does not keep the handler from
+     * finishing. The limit is then AHEAD_BYTES_MAX, but only if the caller accepts parts
+     * (`takes_parts`). */
     bool runs_ahead;
     bool refused; /* the caller has refused a part since `progress_at` */
     /* Bytes of reply parts ACKed since `progress_at`. Each part counts as at least PROGRESS_BYTES /

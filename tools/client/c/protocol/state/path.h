@@ -212,7 +212,7 @@ struct path {
     /* Providers only: idle handlers that the provider has announced. */
     struct free_slots free_slots;
     /* Capabilities only: per load-balancing strategy, the state for finding a provider with an idle
-     * handler. NULL until a provider has accepted a request. */
+     * handler. NULL until a provider has accepted a request that may move to another provider. */
     struct pool* pools[STRATEGIES];
 
     struct sender sender;

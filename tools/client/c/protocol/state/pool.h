@@ -101,7 +101,7 @@ struct moves {
     uint64_t last_retries_until; /* no request stays in pool.last_retries beyond this time */
     size_t searching;            /* number of pools that are probing for a free slot */
     /* Until this time, this agent's uplink counts as busy with a slow upload of a fragmented
-     * message. Large requests are not moved meanwhile. */
+     * message. Large requests are not moved meanwhile, except away from a draining provider. */
     uint64_t uploading_until;
     size_t upload_bytes; /* size of the message in that slow upload */
 };
@@ -128,19 +128,20 @@ struct health {
     uint8_t pauses[HEALTH_BUCKETS];
     unsigned failing; /* entries of `score` that are at least FAILING_SCORE */
     /* Duration and end time of the penalty: a period in which this agent reports a higher load, so
-     * that routers select it less often. */
+     * that the least-loaded strategy selects it less often. */
     uint64_t penalty, penalty_until;
 };
 
 struct slots {
     /* How many requests the application can run at once: its handler threads or waiting receive
-     * calls. Used only if inbox.handlers_max is SIZE_MAX. */
+     * calls. slots_count_free() uses inbox.handlers_max instead, unless that is SIZE_MAX. */
     size_t count;
     struct link occupied; /* running requests that count against the limit of ph_set_slots() */
     bool is_stalled;      /* requests stay queued although the application has free slots */
     bool is_drained;      /* the router no longer selects this agent, so callers must not either */
-    bool are_fast;        /* the last handler replied within kFast; see pool/slots.c */
-    size_t promised;      /* free slots promised to callers that have probed */
+    /* The last handler replied within kFast (see pool/slots.c), or was not timed. */
+    bool are_fast;
+    size_t promised; /* free slots promised to callers that have probed */
     uint64_t promised_until;
 };
 

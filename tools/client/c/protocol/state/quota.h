@@ -97,8 +97,8 @@ struct sender {
     /* Arrival time of the sender's last ping, which proves that the router's access rules still
      * admit the sender. 0 if the ping proves nothing; see `was_called`. */
     uint64_t authorized_at;
-    /* This agent has sent the sender a message or request. Routers then let the sender's pings pass
-     * as replies, even if an access rule denies the sender. */
+    /* The sender has accepted a message or request from this agent. Routers then let the sender's
+     * pings pass as replies, even if an access rule denies the sender. */
     bool was_called;
 };
 
@@ -138,7 +138,9 @@ struct account {
 struct inbox {
     /* Messages addressed to this agent's id go to handlers, like messages to its capabilities. */
     bool serves_id;
-    size_t messages_max, bytes_max; /* limits for each element of `account` */
+    /* Limits on the number and total size of messages. They apply separately to each of the inbox's
+     * two queues, FOR_HANDLERS and FOR_RECEIVE. */
+    size_t messages_max, bytes_max;
     size_t handlers_max; /* limit on running handlers; SIZE_MAX if they are not counted */
     /* The application polls a file descriptor for messages. If a waiting message were removed after
      * that poll, the following receive call could block. */
