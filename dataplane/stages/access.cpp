@@ -303,15 +303,6 @@ void judge_for_provider(Burst& burst, unsigned lane, const CapabilityTables& tab
                 ? nullptr
                 : choose_accepting(
                       accepting_ask(burst, lane, *set, tables.forwarding), tables, burst.now_ms);
-        if (other == nullptr && burst.revisit == Revisit::egress && set != nullptr &&
-            refusing_provider(accepting_ask(burst, lane, *set, tables.forwarding), access) !=
-                nullptr) {
-            // No provider accepts the sender, yet the frame passed this check before an egress
-            // policy resubmitted it. So assume that a policy has redirected it, even though it
-            // lacks kRedirectedMark.
-            note.outcome = AccessOutcome::redirected;
-            return;
-        }
         if (other == nullptr) {
             if (!refuse_if_unwanted(burst, lane, tables)) {
                 tables.counters.no_provider.add(1);

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "routing/policy/long_messages.h"
+#include "tests/component/dataplane/some_tenants.h"
 #include "tests/support/policy_router.h"
 
 using namespace std::string_literals;
@@ -90,12 +91,14 @@ class policy_messages : public ::testing::Test {
         return spec;
     }
 
-    // On another port, which checks no sources.
-    void send_elsewhere(FrameSpec spec) {
+    [[nodiscard]] static FrameSpec for_other_port(FrameSpec spec) {
         spec.destination_mac = mac(4);
         spec.destination_ip = ip("10.3.0.1");
-        router.send(spec, kIpv4Only);
+        return spec;
     }
+
+    // On another port, which checks no sources.
+    void send_elsewhere(const FrameSpec& spec) { router.send(for_other_port(spec), kIpv4Only); }
 
     [[nodiscard]] routing::ErrorCode last_error() const {
         return router.errors.empty()
@@ -616,4 +619,33 @@ TEST_F(policy_messages, each_provider_gets_a_waiting_fragment_of_a_message_to_al
         router.send(spec);
     }
     EXPECT_EQ(router.receiver.frames.size(), 4U);
+}
+
+TEST_F(policy_messages, a_new_access_rule_stops_a_fragment_that_an_egress_policy_has_held) {
+    routing::Policy policy = policy_for("SECRET", Action::drop);
+    policy.direction = routing::PolicyDirection::out;
+    ASSERT_TRUE(router.use({policy}));
+    routing::FibEntry provider = edge_agent(60);
+    provider.tenant = tenant_of_agent(1);  // "closed"
+    ASSERT_TRUE(router.fib().set(provider, 0));
+    router.provide("vault", {60});
+    // Each first fragment releases its held second one. A poll forwards those of only one port.
+    for (const std::size_t index : {1U, 0U}) {
+        FrameSpec spec = fragment_spec(1, index, 2, "text");
+        spec.destination = routing::capability_id("vault");
+        spec.addressing_strategy = static_cast<std::uint8_t>(To::any);
+        router.arrive(kEdge, build(spec));
+        spec.message = 2;
+        router.arrive(kIpv4Only, build(for_other_port(spec)));
+        router.worker().run_once(1);
+    }
+    ASSERT_EQ(router.discard(kEdge), 3U);
+
+    dataplane::ForwardingState forwarding = small_world();
+    forwarding.policies = router.set;
+    forwarding.access = some_tenants();
+    router.publish(forwarding);
+    router.pass(0);
+    EXPECT_EQ(router.receiver.frames.size(), 0U);
+    EXPECT_EQ(router.drops(kIpv4Only, routing::Drop::access), 1U);
 }
