@@ -44,6 +44,7 @@ tl::expected<std::unique_ptr<Role>, std::string> Program::make_role() {
                               .listed_as = keys_.listed_as(),
                               .silence_max = options_.silence_timeout,
                               .less_work = [this] { advance_.schedule(); },
+                              .report_start = [this] { report_start(); },
                               .quit = [this](int status) { quit(status); }};
     if (options_.verb == Options::Verb::connect) {
         const Connector::Settings settings{
@@ -109,7 +110,6 @@ void Program::follow_state(ph_state state, ph_error error) {
         phase_ = Phase::running;
         deadline_.stop();
         role_->start();
-        notifier_.notify("READY=1");
     } else if (state == PH_REGISTERED && std::exchange(was_lost_, false)) {
         say("registered again");
     } else if (state == PH_LOST && error == PH_GATE_REFUSED) {
@@ -125,6 +125,13 @@ void Program::follow_state(ph_state state, ph_error error) {
         lose_id();
     } else if (state == PH_REFUSED) {
         registration_failed(error);
+    }
+}
+
+// An operator may stop the previous instance as soon as systemd has this notification.
+void Program::report_start() {
+    if (phase_ == Phase::running && !std::exchange(has_reported_start_, true)) {
+        notifier_.notify("READY=1");
     }
 }
 

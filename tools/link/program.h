@@ -35,6 +35,7 @@ class Program {
 
     [[nodiscard]] tl::expected<std::unique_ptr<Role>, std::string> make_role();
     void follow_state(ph_state state, ph_error error);
+    void report_start();
     void lose_id();
     void registration_failed(ph_error error);
     void await_router();
@@ -56,6 +57,7 @@ class Program {
     Time started_at_ = Clock::now();
     std::optional<ph_error> given_up_;  // why the client library tries no more to register
     bool has_told_of_wait_ = false;
+    bool has_reported_start_ = false;
     bool deregistered_ = false;
     Task advance_;
     Timer deadline_;  // of the phase

@@ -34,6 +34,7 @@ void Connector::start() {
             " can answer; list its providers with --trust FILE");
     }
     if (!listener_) {
+        context_.report_start();
         open(standard_endpoint());
         return;
     }
@@ -45,6 +46,7 @@ void Connector::start() {
     listener_->start();
     say("listening on " + address + " for " + settings_.name + " as " +
         context_.listed_as.to_text());
+    context_.report_start();
 }
 
 // While our own router is away, a new stream would fare no better.

@@ -12,6 +12,7 @@ Exposer::Exposer(const RoleContext& context,
                  std::size_t streams_max,
                  std::optional<ServiceId::Settings> service)
     : server_(std::move(server)),
+      report_start_(context.report_start),
       callers_(std::move(allowed)),
       connections_(context.for_connections(*this)),
       offer_(context, std::move(name), *this, std::move(service)),
@@ -39,6 +40,7 @@ void Exposer::follow_health() {
     offer_.set_refusal(server_->is_up() ? Code::done : Code::server_down);
     if (!server_->is_up()) {
         say("not offering " + offer_.name() + ": " + *server_->fault());
+        report_start_();
     }
 }
 

@@ -48,6 +48,7 @@ class Exposer final : public Role, ConnectionUser {
     void follow_health();
 
     std::unique_ptr<Server> server_;
+    Callback report_start_;
     bool started_ = false;
     Callers callers_;
     Connections connections_;

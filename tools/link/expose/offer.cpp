@@ -60,6 +60,7 @@ void Offer::update() {
         !std::exchange(announced_, true)) {
         say("offering " + name_ + " as " + context_.listed_as.to_text() +
             (service_id_ ? ", with the agent " + context_.own_id.to_text() : ""));
+        context_.report_start();
     }
 }
 

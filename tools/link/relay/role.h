@@ -18,6 +18,8 @@ struct RoleContext {
     Duration silence_max;
     // A stream, a process or an agent has ended.
     Callback less_work;
+    // The role serves callers, or has logged why it cannot. May be called more than once.
+    Callback report_start;
     // Ends the program with this status.
     std::function<void(int)> quit;
 
