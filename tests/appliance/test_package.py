@@ -290,6 +290,7 @@ def test_the_production_example_can_change_its_keys(debian: Container, ini: path
     key = debian.output(new_key)
     debian.shell(f"posthastectl cluster keys install {key}; systemctl stop posthaste")
     assert key in (debian.root / "var/lib/posthaste/keyring").read_text()
+    debian.shell("rm /etc/posthaste/*.secret")  # a purge rightly keeps the operator's own files
 
 
 def test_file_and_agents_survive_an_upgrade_and_going_back(
