@@ -4,6 +4,7 @@
 #include <rte_ethdev.h>
 
 #include <algorithm>
+#include <cstring>
 
 #include "routing/base/check.h"
 
