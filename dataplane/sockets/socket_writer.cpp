@@ -26,8 +26,8 @@ namespace outer = routing::outer;
 
 namespace {
 
-// How long the writer keeps checking whether each destination host needs a spare socket or cannot
-// take GSO, after it last used a spare socket or found a route without GSO support.
+// Using a spare socket (see SpareSockets), or finding a route without GSO support, turns on
+// per-host checks for both cases. The checks stay on for this long after the last such event.
 constexpr std::uint64_t kCareMs = 10'000;
 
 // Source of padding bytes. No datagram is longer than this.

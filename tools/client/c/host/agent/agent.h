@@ -46,8 +46,9 @@ struct waiter {
     uint64_t ticket;
     uint64_t deadline;
     bool ignores_signals;
-    /* The core has work pending, such as sending the request. waiter_sleep() first lets this thread
-     * take over the socket if it can, so that the response does not wake the agent's thread. */
+    /* This thread must run the core before it sleeps, for example to send its request. If possible,
+     * it takes over the socket beforehand, so that the response does not wake the agent's thread.
+     */
     bool has_work;
     bool listed;  /* in agent->waiters: not woken yet */
     bool sleeps;  /* the thread waits on the semaphore `woken`, which is initialised only then */

@@ -14,9 +14,9 @@ enum { SPIN_PAUSE = 16 };
 enum { GRACE_WAITS = 8 };
 
 static const uint64_t kSpinPauseMax = 1000 * MS;
-/* If the agent's thread leaves the socket alone after a request and the agent has no offers, it
- * plans to do so for at least this long. A timer that expires after the kernel's next tick is cheap
- * to set. */
+/* After a request by an agent without offers, the agent's thread leaves the socket to the calling
+ * thread for at least this long. The time is this long because a timer is cheap to set if it
+ * expires after the kernel's next tick. */
 static const uint64_t kLongGrace = 5 * MS;
 /* After this long without a datagram, a waiting application thread leaves the socket to the agent's
  * thread and sleeps on a semaphore. */

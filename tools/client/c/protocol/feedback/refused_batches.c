@@ -158,9 +158,10 @@ void batch_send_singly(ph_core* core, struct delivery* batch, const struct frame
     }
     const struct link* const end = is_numbered(batch) ? &sequence->open : NULL;
     struct link* const behind = is_numbered(batch) ? batch->place.link.next : NULL;
+    /* The receiver delivers in order. If the batch cannot have arrived, neither can later messages
+     * have been delivered, so count all their transmissions as refused. */
     for (struct link* at = behind; at != end && !may_have_arrived(batch); at = at->next) {
-        CONTAINER_OF(at, struct delivery, place.link)->copies.open =
-            0; /* not delivered: it is ordered after the undelivered batch */
+        CONTAINER_OF(at, struct delivery, place.link)->copies.open = 0;
     }
     if (batch->batching.state != UNBATCHED || sequence == NULL) {
         split_capability_batch(core, batch, error);

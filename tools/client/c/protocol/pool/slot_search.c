@@ -203,8 +203,8 @@ static bool is_better_queue(const struct delivery* request,
     return (request->path->queue.flags & IS_DRAINING) != 0;
 }
 
-/* Moves up to `slots` requests to `peer`. Fragmented requests move one at a time, since each may
- * occupy the uplink. */
+/* Moves up to `slots` requests to `peer`. Fragmented requests move one at a time, since resending
+ * one may saturate this agent's uplink. */
 static void fill_offered_slots(ph_core* core,
                                struct pool* pool,
                                struct delivery* request,

@@ -544,8 +544,8 @@ struct stock {
 struct stock_quota {
     struct link link;
     size_t amount;
-    /* The stock_part of each of the publisher's subscriptions that use the resource, least recently
-     * used first. */
+    /* List of the publisher's subscriptions that use the resource, least recently used first.
+     * Linked through stock_part.link. */
     struct link subscriptions;
 };
 

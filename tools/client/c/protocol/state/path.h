@@ -112,7 +112,9 @@ struct sizing {
 
 /* Datagrams above the standard size. See transport/jumbo.c. */
 struct jumbo {
-    uint64_t changed_at;   /* when a jumbo size was last probed or disabled; 0 if never */
+    /* When a jumbo size was last probed or disabled, which starts the probe backoff. 0: never, or
+     * the backoff was cancelled. */
+    uint64_t changed_at;
     uint16_t bytes;        /* jumbo datagram size; 0 if disabled */
     uint16_t probed_bytes; /* size of the outstanding probe */
     uint8_t fragments;     /* fragments sent since the last probe */

@@ -138,8 +138,8 @@ void count_loss(const struct delivery* delivery);
 bool has_acked_fragments(const struct delivery* delivery);
 
 /* --- outage.c --- */
-/* How long an outage (lost messages to a capability) is assumed to last. Routers stop selecting a
- * dead provider sooner, within 3.5 s. */
+/* How long an outage (lost messages to a capability) is assumed to last. Routers normally stop
+ * selecting a dead provider sooner, within 3.5 s. */
 enum { OUTAGE_MS = 5000 };
 
 /* Suspects an outage if the ACK of a message to a capability is overdue. Returns when to check
