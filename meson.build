@@ -1,7 +1,7 @@
 project(
   'posthaste',
   'cpp',
-  version: '1.4.0',
+  version: '1.5.0',
   license: 'BSD-3-Clause',
   meson_version: '>=1.0.0',
   default_options: [
