@@ -132,7 +132,7 @@ variables:
 examples:
   tools/test routing/rib/rib.cpp               the tests of that file
   tools/test tests/e2e/gate/test_gate.py       the tests in that file
-  tools/test tests/e2e/releases::1.3.0         those in that folder with these words in their names
+  tools/test tests/e2e/releases::1.4.0         those in that folder with these words in their names
   tools/test a_lease_ends                      all whose names have these words
   tools/test --only quick tests/e2e            only the quick ones of these Python tests
 

@@ -28,8 +28,9 @@ RELEASES = {"0.1.0": "d627855319b224d4ead1dff276375c1114cd9ad7",
             "0.2.0": "04381509099bca9c9fd695521569dd39550a14ef",
             "1.1.0": "c30f06983c13005209e9c9751393fe4fd1b54449",
             "1.2.0": "9d0baddf3e3acc0859675f8ef74b3351fec76873",
-            "1.3.0": "287d09ff418961a32ae213a2e50835017464b397"}
-LATEST = "1.3.0"  # the only release whose router .ci/run compiles
+            "1.3.0": "287d09ff418961a32ae213a2e50835017464b397",
+            "1.4.0": "5e54b103542145b9c6a0e13fbdb74c958ceba224"}
+LATEST = "1.4.0"  # the only release whose router .ci/run compiles
 # The release that benchmarks and the tests of single features compare with.
 RELEASE = RELEASES["0.1.0"]
 PROGRAMS = ("controlplane/posthaste", "tools/posthastectl")
@@ -40,7 +41,7 @@ QUICK = ("--buildtype=release", "-Doptimization=0", "--unity=on")
 UNITY_SIZE = 40
 # These commits compile with one unit for each library. Their tests send few frames, so what lcores
 # run needs no optimisation either.
-QUICKEST = (RELEASES["0.2.0"], RELEASES["1.1.0"], RELEASES["1.2.0"], RELEASES["1.3.0"])
+QUICKEST = tuple(RELEASES[name] for name in ("0.2.0", "1.1.0", "1.2.0", "1.3.0", "1.4.0"))
 WHOLE_LIBRARY = 200
 # These C libraries are small, so tests share their optimised builds with the benchmarks.
 ALWAYS_OPTIMIZED = (RELEASES["0.1.0"], RELEASES["0.2.0"])

@@ -250,7 +250,7 @@ def test_the_serve_command_hands_over(hosts: TwoHosts) -> None:
     assert caller.line() == "a new"
 
 
-@pytest.mark.parametrize("release", releases.cases(["1.2.0", LATEST]))
+@pytest.mark.parametrize("release", releases.cases(["1.2.0", "1.3.0", LATEST]))
 @pytest.mark.parametrize("earlier", ["old", "new", "caller"])
 def test_a_pool_works_with_a_released_client(hosts: TwoHosts, earlier: str, release: str,
                                              request: pytest.FixtureRequest) -> None:

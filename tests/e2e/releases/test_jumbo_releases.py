@@ -40,7 +40,7 @@ def test_large_messages_pass_between_releases(lab, tmp_path, request, release):
     assert hosts.router.drops("too_large") == 0
 
 
-@pytest.mark.parametrize("release", releases.cases([LAST_WITHOUT_JUMBO, LATEST]))
+@pytest.mark.parametrize("release", releases.cases([LAST_WITHOUT_JUMBO, "1.3.0", LATEST]))
 def test_large_messages_pass_after_a_rollback_and_an_upgrade(lab, tmp_path, request, release):
     hosts = Loopback(lab)
     with Peers(hosts, programs_of(lab.build, tmp_path)) as peers:

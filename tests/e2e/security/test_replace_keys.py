@@ -9,6 +9,7 @@ from lab.keyed import Prover, keyed, write_secrets
 from lab.laboratory import client, program
 from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS
+from testing.earlier_release import LATEST
 from testkit import releases
 
 LEASE = {"lease_ms": 600_000}
@@ -116,6 +117,18 @@ def test_an_operators_drain_outlasts_the_replacement_and_a_new_offer(lab):
     replace(network.west)
     agent.register(capabilities=["mail", "news"], **LEASE)
     assert network.west.command("show", "agent", agent.id)["state"] == "draining"
+
+
+@pytest.mark.parametrize("release", releases.cases([LATEST]))
+def test_a_key_outlasts_a_rollback_and_an_upgrade(lab, build, release, request):
+    earlier_build = releases.build_of(release, request)
+    network = site(lab, source_check="tag")
+    west, agent, receiver = network.west, registered(network), network.registered("a2")
+    for folder in earlier_build, build:
+        west.binary = program(folder, "posthaste")
+        replace(west)
+        agent.heartbeat()
+        exchange(agent, receiver)
 
 
 @pytest.mark.parametrize("release", releases.cases(["1.3.0"]))

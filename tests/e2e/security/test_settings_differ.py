@@ -8,6 +8,7 @@ from lab.laboratory import program
 from lab.metrics import moving
 from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS
+from testing.earlier_release import LATEST
 from testkit import releases
 from testkit.steady_cluster import steady_cluster
 
@@ -60,7 +61,7 @@ def test_the_status_page_shows_advice(lab):
         await_text(page, "findings", "Advice: any host that reaches the management address")
 
 
-@pytest.mark.parametrize("release", releases.cases(["1.3.0"]))
+@pytest.mark.parametrize("release", releases.cases(["1.3.0", LATEST]))
 def test_an_older_router_causes_no_report(lab, release, request):
     cluster = steady_cluster(lab, 2, extra=[("policy words", {"expression": "word"})])
     new, old = cluster.routers.values()
