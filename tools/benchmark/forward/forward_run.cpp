@@ -177,6 +177,9 @@ double ForwardRun::reference_goal(const Scenario& scenario) const {
     if (!options_.has_requests()) {
         return 0;
     }
+    if (options_.reference_release == "1.4.0") {
+        return kGoalToRelease14;
+    }
     if (options_.reference_release == "1.3.0") {
         return goal_to_release_1_3(scenario);
     }

@@ -33,6 +33,8 @@ struct Variant {
 [[nodiscard]] double goal_to_release_1_1(const Scenario& scenario);
 [[nodiscard]] double goal_to_release_1_2(const Scenario& scenario);
 [[nodiscard]] double goal_to_release_1_3(const Scenario& scenario);
+// Relative to release 1.4.0, no scenario may be slower by more than the measurement noise.
+inline constexpr double kGoalToRelease14 = 0.98;
 
 [[nodiscard]] Scenario scenario_of(const Variant& variant, const Scenario& plain);
 
