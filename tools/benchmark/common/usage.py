@@ -15,6 +15,12 @@ def cpu_ns(pid: int) -> int:
                for path in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat"))
 
 
+def written_bytes(pid: int) -> int:
+    """What the process has caused to be written to disks. Files in tmpfs do not count."""
+    counters = pathlib.Path(f"/proc/{pid}/io").read_bytes()
+    return int(counters.partition(b"\nwrite_bytes:")[2].split()[0])
+
+
 def resident_bytes(pid: int) -> int:
     pages = pathlib.Path(f"/proc/{pid}/statm").read_bytes().split()[1]
     return int(pages) * os.sysconf("SC_PAGE_SIZE")

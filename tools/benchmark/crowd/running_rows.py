@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator
 from functools import partial
 
 from benchmark.clients.figures import Figure, at_least, at_most
+from benchmark.common import usage
 from benchmark.crowd.event import TIME, Event
 from benchmark.crowd.scene import Scene
 from lab.clock import REAL_CLOCK
@@ -109,6 +110,7 @@ def churn(scene: Scene) -> Iterator[Figure]:
     scene.fill()
     rate = min(CHURN, scene.plan.agents // 10)
     event, control = Event(scene), scene.home.control_seconds()
+    written = usage.written_bytes(scene.home.pid)
     scene.crowd.tell("churn", rate)
     REAL_CLOCK.let_pass(scene.plan.seconds)
     scene.crowd.tell("churn", 0)
@@ -118,6 +120,9 @@ def churn(scene: Scene) -> Iterator[Figure]:
     yield Figure(TIME, (scene.home.control_seconds() - control) / max(replaced, 1) * CHURN, None,
                  f"of the control thread, to replace {CHURN} agents; {replaced} were replaced, "
                  f"{rate} per second")
+    written = usage.written_bytes(scene.home.pid) - written
+    yield Figure("KB written per change", written / max(2 * replaced, 1) / 1e3, at_most(10),
+                 "a replacement is two changes")
     yield from event.figures()
 
 
