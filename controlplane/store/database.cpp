@@ -258,10 +258,11 @@ tl::expected<Database, OpenError> open_database(const std::string& path,
             return tl::unexpected(OpenError{sound.error()});
         }
     }
-    // 16 MB each for the page cache and for the WAL of a small file before a checkpoint.
-    if (ask(opened, "PRAGMA journal_mode = WAL") != "wal" ||
+    // A change puts a page of up to four tables into the WAL, so a new file gets small pages. The
+    // page cache has 16 MiB.
+    if ((*found == Found::nothing && !run(opened, "PRAGMA page_size = 1024")) ||
+        ask(opened, "PRAGMA journal_mode = WAL") != "wal" ||
         !run(opened, "PRAGMA synchronous = FULL") || !run(opened, "PRAGMA cache_size = -16384") ||
-        sqlite3_wal_autocheckpoint(opened, kCheckpointPages) != SQLITE_OK ||
         !run(opened, "PRAGMA journal_size_limit = 67108864") ||
         (*found == Found::nothing && !run(opened, kCreate))) {
         return tl::unexpected(failure(path, opened));

@@ -16,9 +16,6 @@
 
 namespace posthaste::controlplane {
 
-inline constexpr int kCheckpointPages = 4'096;  // in the WAL, before they go to the main file
-inline constexpr int kCheckpointPagesMax = 65'536;
-
 // Opens or creates the file for this process alone. `steps` is incremented while SQLite works;
 // null: it is not needed.
 [[nodiscard]] tl::expected<Database, OpenError> open_database(const std::string& path,

@@ -142,7 +142,8 @@ bool remove_row(Statement& statement, const AgentId& agent) {
 }  // namespace
 
 struct StoreFile::Handles {
-    Database database;  // closed last
+    Database database;            // closed last
+    std::int64_t page_bytes = 0;  // 0: the file is only read
     Statement begin;
     Statement commit;
     Statement rollback;
@@ -226,6 +227,12 @@ tl::expected<void, std::string> StoreFile::prepare_reading() {
 
 tl::expected<void, std::string> StoreFile::prepare_writing() {
     Handles& h = *handles_;
+    const auto page_bytes = ask(h.database.get(), "PRAGMA page_size");
+    if (!page_bytes) {
+        return tl::unexpected(error("cannot read the page size"));
+    }
+    h.page_bytes = std::stoll(*page_bytes);
+    plan_checkpoints();
     any_sessions_ = ask(h.database.get(), "SELECT EXISTS(SELECT * FROM session)") != "0";
     any_owners_ = ask(h.database.get(), "SELECT EXISTS(SELECT * FROM owner)") != "0";
     any_secrets_ = ask(h.database.get(), "SELECT EXISTS(SELECT * FROM secret)") != "0";
@@ -485,15 +492,21 @@ void StoreFile::thaw() {
 }
 
 // Random ids put each change on other pages. With a WAL as large as the file, a checkpoint writes a
-// page once for several changes.
+// page once for several changes. The file system writes whole blocks, so the WAL is larger by the
+// number of pages in a block.
 void StoreFile::plan_checkpoints() {
-    constexpr sqlite3_int64 kPageBytes = 4'096;
+    constexpr std::int64_t kBlockBytes = 4'096;
+    constexpr std::int64_t kWalBytesMin = 16 << 20;
+    constexpr std::int64_t kWalBytesMax = 256 << 20;
+    const std::int64_t page_bytes = handles_->page_bytes;
     sqlite3_file* const file = main_file();
     sqlite3_int64 size = 0;
-    if (!frozen_ && file->pMethods->xFileSize(file, &size) == SQLITE_OK) {
+    if (!frozen_ && page_bytes != 0 && file->pMethods->xFileSize(file, &size) == SQLITE_OK) {
+        const std::int64_t pages_in_block = std::max<std::int64_t>(kBlockBytes / page_bytes, 1);
+        const auto wal_bytes =
+            std::clamp<std::int64_t>(size * pages_in_block, kWalBytesMin, kWalBytesMax);
         sqlite3_wal_autocheckpoint(handles_->database.get(),
-                                   static_cast<int>(std::clamp<sqlite3_int64>(
-                                       size / kPageBytes, kCheckpointPages, kCheckpointPagesMax)));
+                                   static_cast<int>(wal_bytes / page_bytes));
     }
 }
 

@@ -13,6 +13,7 @@ from lab.laboratory import program
 from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS
 from testkit import releases
+from testkit.hosts import TwoHosts
 
 pytestmark = pytest.mark.slow
 
@@ -128,3 +129,35 @@ def test_a_running_router_hands_over_to_this_release_and_takes_over_again(lab, r
     upgrade.check()
     for build in (lab.build, upgrade.earlier):
         upgrade.hand_over(1, program(build, "posthaste"))
+
+
+@pytest.mark.parametrize("release", releases.cases(releases.LATER))
+def test_an_earlier_release_uses_a_store_that_this_one_created(lab, build, release, request):
+    hosts = TwoHosts(lab, build)
+    router, path = hosts.router, lab.folder / "store.db"
+    router.configure([*router.sections, ("store", {"path": path})])
+    assert router.stop() == 0
+    router.start()
+    ids = set()
+
+    def register_more():
+        assert set(router.agents()) == ids
+        for number in range(30):  # the rows of long names need overflow pages
+            agent = lab.agent(hosts.hosts["a"], "10.61.0.2", hosts.addresses["a"])
+            agent.register(name="n" * (1 + 8 * number), lease_ms=600_000)
+            ids.add(str(agent.id))
+
+    builds = releases.build_of(release, request), build
+    for folder in builds:
+        register_more()
+        router.kill()  # the agents are only in the WAL
+        router.binary = program(folder, "posthaste")
+        router.start()
+    for folder in builds:
+        register_more()
+        lab.processes.append(before := router.process)
+        router.binary = program(folder, "posthaste")
+        router.start("--replace")
+        assert before.wait(HANG_SECONDS) == 0
+    assert router.stop() == 0
+    assert set(router.start().agents()) == ids

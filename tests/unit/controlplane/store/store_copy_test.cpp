@@ -42,7 +42,7 @@ class store_copy : public testing::Test {
     StoreCopy copy_{[] {}};
 };
 
-constexpr std::uintmax_t kUsualWalBytes = 20U << 20;  // a checkpoint comes before
+constexpr std::uintmax_t kUsualWalBytes = 25U << 20;  // a checkpoint comes before
 
 TEST_F(store_copy, has_none_of_the_changes_that_are_written_meanwhile) {
     const std::vector<StoredAgent> before = write_all('a');
@@ -66,7 +66,7 @@ TEST_F(store_copy, one_that_is_given_up_lets_checkpoints_go_on) {
     copy_.end();
     ASSERT_TRUE(copy_.has_work());
     EXPECT_FALSE(copy_.advance(*file_));
-    for (char letter = 'b'; letter <= 'z'; ++letter) {
+    for (char letter = 'b'; letter <= 'k'; ++letter) {  // more than 45 MB
         write_all(letter);
     }
     EXPECT_LT(wal_bytes(), kUsualWalBytes);

@@ -58,6 +58,15 @@ class store_file : public testing::Test {
         std::ofstream(path_, std::ios::binary) << bytes;
     }
 
+    // From the file's header: https://www.sqlite.org/fileformat2.html#page_size
+    std::size_t page_bytes() const {
+        const std::string header = bytes();
+        return std::size_t{static_cast<std::uint8_t>(header.at(16))} << 8 |
+               static_cast<std::uint8_t>(header.at(17));
+    }
+
+    std::uintmax_t wal_bytes() const { return std::filesystem::file_size(path_ + "-wal"); }
+
     support::ScratchDirectory folder_;
     std::string path_ = folder_ / "store.db";
 };
@@ -164,6 +173,67 @@ TEST_F(store_file, a_later_version_is_refused_and_left_as_it_is) {
     const std::string before = bytes();
     EXPECT_NE(refusal().find("its version is 3, this router's 2"), std::string::npos) << refusal();
     EXPECT_EQ(bytes(), before);
+}
+
+// Like the agents of the client libraries, it has a row in each table.
+StoredAgent agent_in_all_tables(unsigned number) {
+    StoredAgent agent = stored_agent(number);
+    agent.since = number + 1;
+    agent.owner.bytes[0] = 1;
+    agent.secret = number + 1;
+    return agent;
+}
+
+// Only the WAL is measured, because a file system may not count what is written to it.
+TEST_F(store_file, a_change_appends_less_than_6_kb_to_the_wal_of_a_new_file) {
+    constexpr unsigned kAgents = 2'000;
+    constexpr unsigned kChanges = 50;
+    std::vector<StoreChange> all;
+    for (unsigned number = 0; number < kAgents; ++number) {
+        all.emplace_back(agent_in_all_tables(number));
+    }
+    write(all);
+    const auto file = open();
+    for (unsigned number = 0; number < kAgents; number += kAgents / kChanges) {
+        ASSERT_TRUE(file->write(std::vector<StoreChange>{stored_agent(number).agent}).has_value());
+    }
+    EXPECT_LT(wal_bytes() / kChanges, 6'000U);
+}
+
+TEST_F(store_file, the_wal_of_a_new_file_grows_to_four_times_its_size_before_a_checkpoint) {
+    const auto renamed = [](char letter) {
+        std::vector<StoreChange> all;
+        for (unsigned number = 0; number < 5'000; ++number) {
+            StoredAgent agent = stored_agent(number);
+            agent.name.assign(255, letter);
+            all.emplace_back(std::move(agent));
+        }
+        return all;
+    };
+    write(renamed('a'));
+    const std::uintmax_t size = std::filesystem::file_size(path_);
+    ASSERT_GT(size, 5U << 20) << "a smaller file gets the minimum of 16 MiB";
+    const auto file = open();
+    for (char letter = 'b'; letter <= 'i'; ++letter) {
+        ASSERT_TRUE(file->write(renamed(letter)).has_value());
+    }
+    EXPECT_GT(wal_bytes(), 4 * size);
+    EXPECT_LT(wal_bytes(), 6 * size);
+}
+
+TEST_F(store_file, a_released_file_keeps_its_large_pages_until_it_is_converted) {
+    write({agent_in_all_tables(1)});
+    run_sql(
+        "PRAGMA journal_mode = DELETE; PRAGMA page_size = 4096; VACUUM;"
+        "PRAGMA journal_mode = WAL");
+    write({agent_in_all_tables(2)});
+    const std::vector both{agent_in_all_tables(1), agent_in_all_tables(2)};
+    EXPECT_EQ(agents_in(path_), both);
+    EXPECT_EQ(page_bytes(), 4'096U);
+    // The conversion in controlplane/store/README.md.
+    run_sql("PRAGMA journal_mode = DELETE; PRAGMA page_size = 1024; VACUUM");
+    EXPECT_EQ(agents_in(path_), both);
+    EXPECT_EQ(page_bytes(), 1'024U);
 }
 
 // Word for word what version 1 made.
