@@ -174,6 +174,7 @@ controlplane_lib = static_library(
     'process/log.cpp',
     'process/log_writer.cpp',
     'process/service_notifier.cpp',
+    'process/thread_cpus.cpp',
     'reload/reload.cpp',
     'routes/change_event.cpp',
     'routes/fib_maintenance.cpp',

@@ -141,9 +141,10 @@ Kind& Router::get() const {
 Router::Router(const RouterStart& start)
     : config_(start.config),
       cpus_(start.cpus),
+      helper_cpus_(start.helper_cpus),
       plan_(plan_memory(config_)),
       memory_guard_(has_only_sockets(config_) ? MemoryGuard::kLongPeriod : MemoryGuard::kPeriod),
-      spare_threads_(start.free_cpus) {
+      spare_threads_(helper_cpus_.spare) {
     plan_.nodes = start.nodes;
 }
 
@@ -204,7 +205,7 @@ void Router::add_network() {
     auto& tables = get<Tables>();
     const auto& workers = get<Workers>();
     auto& io = get<FrameIo>();
-    auto& store = add<StoreModule>({config_, clock_, tables.rib(), *publisher_, io});
+    auto& store = add<StoreModule>({config_, clock_, tables.rib(), *publisher_, io, helper_cpus_});
     add<HandoverModule>({config_, tables.rib(), tables.fib(), store});
     auto& ports = add<Ports>(
         {config_, clock_, pools_, tables.qsbr(), *publisher_, workers, events_, plan_.nodes});

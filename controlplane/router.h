@@ -24,6 +24,7 @@
 #include "controlplane/policy/policy_rules.h"
 #include "controlplane/process/builder.h"
 #include "controlplane/process/spare_threads.h"
+#include "controlplane/process/thread_cpus.h"
 
 namespace posthaste::controlplane {
 
@@ -35,8 +36,8 @@ struct RouterStart {
     std::vector<unsigned> cpus;           // first the control thread's, then the workers'
     std::optional<LogLevel> log_level{};  // of the command line
     NodePlan nodes{};
-    std::vector<unsigned> free_cpus{};  // of this process, without `cpus`
-    bool replaces = false;              // another process runs as this router until take_over()
+    HelperCpus helper_cpus{};
+    bool replaces = false;  // another process runs as this router until take_over()
     // Called before anything is opened that another process may have: the store, the ports and the
     // sockets of the cluster. The router has its tables by then, so agents can be loaded.
     std::function<tl::expected<void, std::string>(Router&)> take_over = [](Router&) {
@@ -105,6 +106,7 @@ class Router {
 
     Config config_;
     std::vector<unsigned> cpus_;
+    HelperCpus helper_cpus_;
     ControlClock clock_;
     MemoryPlan plan_;
     MemoryGuard memory_guard_;

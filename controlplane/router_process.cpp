@@ -19,6 +19,7 @@
 #include "controlplane/process/handover.h"
 #include "controlplane/process/instance.h"
 #include "controlplane/process/log.h"
+#include "controlplane/process/thread_cpus.h"
 #include "controlplane/routes/lookup_module.h"
 #include "controlplane/routes/routes_module.h"
 #include "controlplane/start_check.h"
@@ -74,7 +75,7 @@ class RouterProcess {
     Config config_;
     const std::string socket_;
     BuiltPolicies policies_;
-    std::vector<unsigned> free_cpus_;
+    HelperCpus helper_cpus_;
     std::optional<routing::IpAddress> new_address_;
     ServiceNotifier service_;
     Predecessor predecessor_;  // ends after all that follows
@@ -104,15 +105,13 @@ int RouterProcess::run() {
         return kExitStart;
     }
     policies_ = std::move(*policies);
-    free_cpus_ = available_cpus();  // EAL narrows them
+    const std::vector<unsigned> available = available_cpus();  // EAL narrows them
     auto eal = Eal::start(config_);
     if (!eal.has_value()) {
         return refuse_start(eal.error());
     }
     eal_ = std::move(*eal);
-    for (const unsigned cpu : eal_->cpus()) {
-        std::erase(free_cpus_, cpu);
-    }
+    helper_cpus_ = helper_cpus(available, eal_->cpus());
     int code = 0;
     Result opened = open(replaces);
     while (opened && serve(code)) {
@@ -173,7 +172,7 @@ RouterProcess::Result RouterProcess::open(bool replaces) {
          .cpus = eal_->cpus(),
          .log_level = options_.log_level,
          .nodes = eal_->nodes(),
-         .free_cpus = free_cpus_,
+         .helper_cpus = helper_cpus_,
          .replaces = replaces,
          .take_over = [&](Router& opened) { return replaces ? take_over(opened) : Result(); }});
     if (!router.has_value()) {

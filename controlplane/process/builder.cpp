@@ -8,6 +8,8 @@
 
 #include <utility>
 
+#include "controlplane/process/thread_cpus.h"
+
 namespace posthaste::controlplane {
 
 namespace {
@@ -20,14 +22,7 @@ void settle_thread(const BuilderOptions& options) {
     pthread_setschedparam(pthread_self(), SCHED_BATCH, &parameters);
     // On Linux this affects only this thread.
     setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), options.nice);
-    cpu_set_t cpus;
-    CPU_ZERO(&cpus);
-    for (const unsigned cpu : options.cpus) {
-        CPU_SET(cpu, &cpus);
-    }
-    if (!options.cpus.empty()) {
-        pthread_setaffinity_np(pthread_self(), sizeof cpus, &cpus);
-    }
+    run_on_cpus(options.cpus);
 }
 
 }  // namespace

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // SpareThreads: a Builder for short jobs that agents wait for, such as checks of signatures.
 //
-// It has a thread for each CPU that no lcore uses. Without such a CPU, it has one thread beside the
-// control thread. Jobs may end in any order.
+// It has a thread for each CPU that is neither an lcore's nor isolated. Without such a CPU, it has
+// one thread beside the control thread. Jobs may end in any order.
 #pragma once
 
 #include <algorithm>

@@ -106,6 +106,7 @@ tl::expected<void, std::string> StoreModule::open_file() {
     options.commit_ms = config.store.commit_ms;
     options.cluster = config.cluster.name;
     options.node = cluster_node(config);
+    options.cpus = parts_.cpus;
     // With a chosen address, the default of [system] name is from runs outside a cluster.
     if (!config.cluster.default_node.empty()) {
         options.keeps_node = [is_chosen =

@@ -36,6 +36,7 @@ class StoreModule final : public Module {
         routing::Rib& rib;
         Publisher& publisher;
         FrameIo& io;
+        const HelperCpus& cpus;
     };
 
     static const ModuleInterface kInterface;

@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstring>
 #include <thread>
 #include <utility>
 
@@ -26,25 +25,25 @@ constexpr milliseconds kSilence{3'000};  // then the disk counts as hanging
 constexpr std::size_t kBatchesAhead = 64;
 constexpr std::size_t kHalfFull = StoreThread::kQueueMax / 2;
 
-// Lets the thread use any CPU while it exists. The control thread has one CPU, but no worker runs
-// while agents are loaded. If the system refuses, loading is only slower.
-class AnyCpu {
+// Moves the thread to other CPUs for the lifetime of the object. If the system refuses, the thread
+// is only slower.
+class BorrowedCpus {
   public:
-    AnyCpu() {
-        cpu_set_t all;
-        std::memset(&all, 0xff, sizeof all);
-        known_ = pthread_getaffinity_np(pthread_self(), sizeof before_, &before_) == 0;
-        pthread_setaffinity_np(pthread_self(), sizeof all, &all);
+    explicit BorrowedCpus(const std::vector<unsigned>& cpus)
+        : known_(pthread_getaffinity_np(pthread_self(), sizeof before_, &before_) == 0) {
+        if (known_) {
+            run_on_cpus(cpus);
+        }
     }
 
-    ~AnyCpu() {
+    ~BorrowedCpus() {
         if (known_) {
             pthread_setaffinity_np(pthread_self(), sizeof before_, &before_);
         }
     }
 
-    AnyCpu(const AnyCpu&) = delete;
-    AnyCpu& operator=(const AnyCpu&) = delete;
+    BorrowedCpus(const BorrowedCpus&) = delete;
+    BorrowedCpus& operator=(const BorrowedCpus&) = delete;
 
   private:
     cpu_set_t before_{};
@@ -203,6 +202,7 @@ std::uint32_t StoreThread::trouble() const noexcept {
 
 void StoreThread::run() {
     pthread_setname_np(pthread_self(), "store");
+    run_on_cpus(options_.cpus.spare);
     Lock lock(mutex_);
     open(lock);
     opened_ = true;
@@ -325,7 +325,9 @@ bool StoreThread::make_ready(Lock& lock) {
 }
 
 tl::expected<void, std::string> StoreThread::read_agents(Lock& lock) {
-    const std::unique_ptr<AnyCpu> fast = late_ ? nullptr : std::make_unique<AnyCpu>();
+    // No worker runs until late_ is set, so a worker's CPU can read in parallel with the control
+    // thread.
+    auto borrowed = late_ ? nullptr : std::make_unique<BorrowedCpus>(options_.cpus.startup);
     const auto check = [this, &lock] {
         lock.unlock();
         auto sound = file_->check();
@@ -343,6 +345,9 @@ tl::expected<void, std::string> StoreThread::read_agents(Lock& lock) {
         unreadable = file_->unreadable();
         ++steps_;
         lock.lock();
+        if (late_) {
+            borrowed.reset();
+        }
         if (!batch) {
             return tl::unexpected(batch.error());
         }

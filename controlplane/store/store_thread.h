@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "controlplane/files/descriptor.h"
+#include "controlplane/process/thread_cpus.h"
 #include "controlplane/store/store_copy.h"
 #include "controlplane/store/store_file.h"
 
@@ -30,6 +31,7 @@ struct StoreOptions {
     std::string node;
     // If set, and the file has not run under `node`: chooses among the names under which it has.
     std::function<bool(const std::string&)> keeps_node{};
+    HelperCpus cpus{};  // without a spare one, the thread stays on those of its creator
 };
 
 class StoreThread : public std::enable_shared_from_this<StoreThread> {

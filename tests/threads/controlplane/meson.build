@@ -6,9 +6,10 @@ test(
     [
       'builder_test.cpp',
       'control_calls_test.cpp',
-      # Not their libraries, which would be compiled with the sanitizer for these two files.
+      # Not their libraries, which would be compiled with the sanitizer for these few files.
       '../../../controlplane/monitoring/control_calls.cpp',
       '../../../controlplane/process/builder.cpp',
+      '../../../controlplane/process/thread_cpus.cpp',
     ],
     include_directories: root,
     dependencies: [gtest_main, nlohmann_json, threads],

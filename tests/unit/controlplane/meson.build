@@ -91,6 +91,7 @@ test(
       'process/instance_test.cpp',
       'process/log_test.cpp',
       'process/log_writer_test.cpp',
+      'process/thread_cpus_test.cpp',
       'reload/reload_test.cpp',
       'routes/change_event_test.cpp',
       'routes/detours_test.cpp',
