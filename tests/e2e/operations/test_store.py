@@ -128,8 +128,16 @@ def test_what_operators_were_told_of_agents_survives_kill_9(network, folder):
 
 
 @pytest.mark.slow
+def use_up_the_last_block(network, folder):
+    """Otherwise a small change still fits into the WAL's last block when the disk is full."""
+    frame_bytes = 24 + 1024
+    while -(folder / "store.db-wal").stat().st_size % 4096 >= frame_bytes:
+        network.agent("a1", agent=uuid.uuid4()).register(lease_ms=600_000)
+
+
 def test_the_start_on_a_full_disk_costs_new_registrations_only(network, folder):
     here, sender = network.registered("a1", lease_ms=60_000), network.registered("a2")
+    use_up_the_last_block(network, folder)
     network.west.kill()
     fill(folder / "filler")
     network.west.start()
@@ -144,6 +152,7 @@ def test_the_start_on_a_full_disk_costs_new_registrations_only(network, folder):
 
 @pytest.mark.slow
 def test_the_agent_that_finds_the_disk_full_is_told(network, folder):
+    use_up_the_last_block(network, folder)
     fill(folder / "filler")
     with pytest.raises(client.Refused, match="overloaded"):
         network.agent("a1", agent=uuid.uuid4()).register(timeout=6.0)

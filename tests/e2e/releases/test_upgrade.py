@@ -142,9 +142,9 @@ def test_an_earlier_release_uses_a_store_that_this_one_created(lab, build, relea
 
     def register_more():
         assert set(router.agents()) == ids
-        for number in range(30):  # the rows of long names need overflow pages
+        for number in range(20):  # the rows of long names need overflow pages
             agent = lab.agent(hosts.hosts["a"], "10.61.0.2", hosts.addresses["a"])
-            agent.register(name="n" * (1 + 8 * number), lease_ms=600_000)
+            agent.register(name="n" * (1 + 13 * number), lease_ms=600_000)
             ids.add(str(agent.id))
 
     builds = releases.build_of(release, request), build
