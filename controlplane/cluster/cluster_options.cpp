@@ -40,7 +40,7 @@ std::uint64_t seed_of(const std::string& cluster) {
 constexpr unsigned kOriginsMore = 64;
 constexpr std::uint32_t kMergeRows = 128;  // about a millisecond if all members are new
 constexpr std::size_t kWithdrawnMax = 65'536;
-constexpr std::size_t kWithdrawnOfOthers = 4;  // times as many as this router keeps itself
+constexpr std::size_t kWithdrawnPartIfCrowded = 8;
 
 }  // namespace
 
@@ -82,13 +82,17 @@ PlaneOptions plane_options(const ClusterConfig& config) {
     // Some more, because claims of a router may arrive before membership reports it.
     options.store.limits.origins_max = static_cast<std::uint16_t>(
         std::min<unsigned>(config.routers_max + kOriginsMore, gossip::claims::kOriginsMax));
-    // Withdrawn claims of all routers take at most half of the table. A peer that missed a
-    // withdrawal forgotten early gets a full snapshot.
+    // Even with routers_max routers, these withdrawn claims take at most half of the table. More
+    // are kept in unused room. A peer that missed a forgotten one gets a full snapshot.
     options.own.withdrawn_max =
         std::clamp<std::size_t>(config.claims_max / (2U * config.routers_max), 1, kWithdrawnMax);
-    // A router that keeps more withdrawals than allowed must not use up the room of the others.
-    options.store.limits.withdrawn_max =
-        static_cast<std::uint32_t>(kWithdrawnOfOthers * options.own.withdrawn_max);
+    // In a crowded table they give way to live claims, down to a sixteenth of it.
+    options.store.limits.withdrawn_max = static_cast<std::uint32_t>(
+        std::max<std::size_t>(options.own.withdrawn_max / kWithdrawnPartIfCrowded, 1));
+    options.store.limits.withdrawn_spare_max = kWithdrawnMax;
+    // A link that carries the changes never has a greater backlog than the snapshot itself.
+    options.store.limits.unread_withdrawals_max =
+        std::max<std::uint32_t>(config.claims_max, kWithdrawnMax);
     // Each question goes to every router, and can be answered until it expires.
     const std::uint64_t rate = config.discovery_rate;
     options.asked_max =

@@ -47,8 +47,8 @@ inline constexpr TableKind kClaimsKind{
     .name = "claims",
     .key = "[cluster] claims_max",
     .entries =
-        "One per agent, per distinct capability list on a router, and per withdrawn claim. An "
-        "agent with a unique list therefore uses two.",
+        "One per agent and per distinct capability list on a router, so an agent with a unique "
+        "list uses two. Withdrawn claims count, except those that only use spare entries.",
     .when_full = "new agents are refused, except at routers with few agents"};
 inline constexpr TableKind kListsKind{
     .name = "capability lists",

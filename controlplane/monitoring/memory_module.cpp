@@ -169,7 +169,7 @@ void add_claim_rows(const gossip::claims::ClaimStore& store, Json& rows) {
     const gossip::claims::StoreLimits& limits = store.options().limits;
     rows.push_back(
         with_use(table_row("claims", chunks * kChunk * kClaimBytes, store.table().bytes()),
-                 store.counted(),
+                 store.occupied(),
                  limits.records_max));
     rows.push_back(with_use(
         table_row("capability lists", store.sets().count() * kCapabilityListBytes, nullptr),

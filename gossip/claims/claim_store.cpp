@@ -67,6 +67,10 @@ std::optional<DigestRow> ClaimStore::row(RouterId router) const {
     if (held == nullptr) {
         return std::nullopt;
     }
+    if (held->applied_to != 0) {
+        return DigestRow{
+            router, held->at, std::min(held->floor, held->at.version), held->fingerprint_at};
+    }
     return DigestRow{router, held->at, held->floor, held->fingerprint};
 }
 
@@ -164,6 +168,12 @@ bool ClaimStore::is_eligible(RouterId router) const {
     return origin != nullptr && origin->eligible;
 }
 
+bool ClaimStore::is_live(RouterId router) const {
+    const Origin* const origin = known(router);
+    return (origin == nullptr ? options_.eligible_at_first : origin->eligible) &&
+           !forgotten(router);
+}
+
 void ClaimStore::set_eligible(RouterId router, bool eligible) {
     if (eligible) {
         grave_.lift(router);
@@ -197,6 +207,19 @@ void ClaimStore::tell_again(RouterId router) {
     }
 }
 
+void ClaimStore::drop_claims(RouterId router) {
+    Origin* const origin = known(router);
+    if (origin == nullptr || router == self_) {
+        return;
+    }
+    for (KeyspaceNumber* const number : {&origin->live, &origin->stale}) {
+        if (*number != kNoKeyspace) {
+            retire(*number, false);
+            *number = kNoKeyspace;
+        }
+    }
+}
+
 void ClaimStore::forget(RouterId router) {
     Origin* const origin = known(router);
     if (router == self_) {
@@ -206,12 +229,7 @@ void ClaimStore::forget(RouterId router) {
     if (origin == nullptr) {
         return;
     }
-    for (KeyspaceNumber* const number : {&origin->live, &origin->stale}) {
-        if (*number != kNoKeyspace) {
-            retire(*number, false);
-            *number = kNoKeyspace;
-        }
-    }
+    drop_claims(router);
     for (const auto& [agent, claim] : provisional_) {
         if (claim.router == router) {
             changes_.push_back(agent);
@@ -252,8 +270,11 @@ tl::expected<void, Refusal> ClaimStore::check(const Range& range) const {
     if (held == nullptr || range.to.generation != held->at.generation) {
         return tl::unexpected(Refusal::not_from_start);
     }
-    if (range.from > held->at.version) {
+    if (range.from > std::max(held->at.version, held->applied_to)) {
         return tl::unexpected(Refusal::gap);
+    }
+    if (range.to.version < held->applied_to) {
+        return tl::unexpected(Refusal::not_newer);
     }
     return {};
 }
@@ -284,6 +305,7 @@ tl::expected<void, Refusal> ClaimStore::check_entries(const Keyspace& keyspace,
                                                       std::span<const Entry> entries) const {
     std::uint64_t last = range.from;
     std::uint32_t records = 0;
+    std::uint32_t withdrawals = 0;
     std::uint64_t sets = 0;
     std::uint64_t set_bytes = 0;
     // capability sets in this range: by hash, whether they are present
@@ -299,6 +321,7 @@ tl::expected<void, Refusal> ClaimStore::check_entries(const Keyspace& keyspace,
             return tl::unexpected(Refusal::bad_key);
         }
         records += table_.find(entry.key, number) == kNoSlot ? 1 : 0;
+        withdrawals += entry.gone ? 1 : 0;
         if (entry.kind == RecordKind::capability_set) {
             const std::uint64_t hash = hash_in(entry.key);
             told[hash] = !entry.gone;
@@ -317,8 +340,13 @@ tl::expected<void, Refusal> ClaimStore::check_entries(const Keyspace& keyspace,
             }
         }
     }
-    if (keyspace.role == KeyspaceRole::live ? records > room()
-                                            : records > table_.room() || !fits(keyspace, records)) {
+    // In a crowded table, put() forgets the withdrawn records above these limits.
+    const std::uint32_t gone = keyspace.gone + withdrawals;
+    const std::uint32_t freed =
+        gone - std::min(gone, std::max(options_.limits.withdrawn_max, withdrawn_share_));
+    const std::uint32_t needed = records - std::min(records, freed);
+    if (records > table_.room() ||
+        (keyspace.role == KeyspaceRole::live ? needed > room() : !fits(keyspace, records))) {
         return tl::unexpected(Refusal::store_full);
     }
     if (!sets_.has_room(sets, set_bytes)) {
@@ -341,15 +369,23 @@ tl::expected<void, Refusal> ClaimStore::apply(const Range& range, std::span<cons
     }
     // Skips records we have read before: they may have been withdrawn and forgotten here, but not
     // yet at the sender.
-    const std::uint64_t had = keyspace.at.version;
+    const std::uint64_t had = std::max(keyspace.at.version, keyspace.applied_to);
+    if (keyspace.applied_to == 0) {
+        keyspace.fingerprint_at = keyspace.fingerprint;
+    }
     Ahead ahead(*this, entries);
     for (const Entry& entry : entries) {
         ahead.next();
         const std::uint32_t slot = table_.find(entry.key, number);
         if (entry.version > had && (slot == kNoSlot || table_[slot].version < entry.version)) {
-            put(number, entry, 0);
+            put(number, entry, now_ms_);
         }
     }
+    if (range.is_part) {
+        keyspace.applied_to = range.to.version;
+        return {};
+    }
+    keyspace.applied_to = 0;
     keyspace.at = range.to;
     overtake_provisional(range);
     raise_floor(number, range.floor);
@@ -378,9 +414,16 @@ tl::expected<KeyspaceNumber, Refusal> ClaimStore::open_staging(RouterId router,
 // Whether the staged keyspace, with `more` records, has room in place of the router's live one.
 bool ClaimStore::fits(const Keyspace& staged, std::uint32_t more) const {
     const KeyspaceNumber live = origins_[staged.origin].live;
-    const std::uint64_t others = std::uint64_t{table_.used()} - spare_ -
-                                 (live == kNoKeyspace ? 0 : keyspaces_[live]->records);
-    return others + staged.records + more <= with_reserve(options_.limits.records_max);
+    const Keyspace* const replaced = live == kNoKeyspace ? nullptr : keyspaces_[live].get();
+    const std::uint64_t wanted = std::uint64_t{staged.records} + more;
+    const std::uint32_t most = with_reserve(options_.limits.records_max);
+    if (counted() - (replaced == nullptr ? 0 : replaced->records) + wanted <= most) {
+        return true;
+    }
+    // Borrowed room is given back once the table is crowded.
+    const std::uint32_t freed =
+        replaced == nullptr ? 0 : replaced->records - borrowed_by(*replaced);
+    return occupied() - freed + wanted <= most;
 }
 
 tl::expected<void, Refusal> ClaimStore::stage(KeyspaceNumber staging, const Entry& entry) {

@@ -5,14 +5,16 @@
 // A pure state machine: time is an argument. Its input is ranges of records and the set of live
 // routers. Its output is positions, winners, and the agents whose winner may have changed. Only
 // write() changes the router's own keyspace. Other keyspaces change by whole ranges, each applied
-// completely or not at all. A snapshot is read into a separate keyspace, which then replaces the
-// old one in constant time; work() does the rest in slices. Bounded by StoreLimits.
+// completely or not at all. A long delta is applied in parts, and moves the position only with the
+// last one. A snapshot is read into a separate keyspace, which then replaces the old one in
+// constant time; work() does the rest in slices. Bounded by StoreLimits.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <list>
 #include <memory>
 #include <optional>
 #include <span>
@@ -42,9 +44,14 @@ struct StoreLimits {
     SetLimits sets{};
     std::uint32_t graves_max = 65'536;
     std::uint32_t provisional_max = 4'096;
-    // Withdrawn records kept per router. If there are more, the oldest is forgotten, and the floor
-    // of its keyspace rises. A router that has not read up to the floor must read a snapshot.
+    // Withdrawn records kept per router, even in a full table. When one is forgotten, the floor of
+    // its keyspace rises. A router that has not read up to the floor must read a snapshot.
     std::uint32_t withdrawn_max = 262'144;
+    // Up to this many per router are kept while the table has unused room; see withdrawn_share().
+    std::uint32_t withdrawn_spare_max = 0;
+    // Forgotten withdrawals that all open readers together have yet to return. A reader that needs
+    // more is broken.
+    std::uint32_t unread_withdrawals_max = 0;
 };
 
 struct StoreOptions {
@@ -85,6 +92,7 @@ struct Range {
     Position to;
     std::uint64_t floor = 0;
     std::uint64_t fingerprint = 0;
+    bool is_part = false;  // of a long delta, which continues after `to`
 };
 
 // A claim received as an answer to a question, before the keyspace that contains it.
@@ -102,6 +110,8 @@ inline constexpr std::size_t kReadSetBytesMax = 64 * 1'024;
 inline constexpr std::uint16_t kOriginsMax = 4'096;
 inline constexpr std::size_t kChecksMax = 16;
 inline constexpr std::size_t kBucketEntriesMax = 4'096;
+
+using AgentLoadList = std::vector<std::pair<routing::AgentId, routing::Load>>;
 
 enum class ReadOutcome : std::uint8_t { more, end, broken };
 
@@ -154,6 +164,11 @@ class ClaimStore {
     // Agents of which only the load has changed.
     [[nodiscard]] std::vector<routing::AgentId> take_load_changes();
 
+    [[nodiscard]] std::size_t untaken_changes() const noexcept { return changes_.size(); }
+
+    // Whether work() has yet to report the agents of a keyspace that was replaced or removed.
+    [[nodiscard]] bool is_reporting() const;
+
     // --- marks ---
     // The consumer can mark agents with claims, to find them again. A mark ends with the last
     // record of its agent.
@@ -176,6 +191,10 @@ class ClaimStore {
     void tell_again(RouterId router);
     // False also for unknown routers.
     [[nodiscard]] bool is_eligible(RouterId router) const;
+    // The same, but a router that is unknown and not forgotten counts as `eligible_at_first`.
+    [[nodiscard]] bool is_live(RouterId router) const;
+    // Removes the claims of another router.
+    void drop_claims(RouterId router);
     // Removes the router's claims and refuses new ones. Must not be called for our own router.
     void forget(RouterId router);
 
@@ -212,11 +231,11 @@ class ClaimStore {
     void deny_provisional(const routing::AgentId& agent, RouterId router);
 
     // --- reading a range; the keyspace may change meanwhile ---
-    // `from`: a version, or 0 for a snapshot. The keyspace must exist. Linear in the number of
-    // changes since `from`.
+    // `from`: a version, or 0 for a snapshot. The keyspace must exist.
     [[nodiscard]] ReaderNumber open_reader(RouterId router, std::uint64_t from);
-    // Adds up to `entries_max` entries, fewer if their sets are long. broken: the keyspace was
-    // replaced, or its floor has passed the reader.
+    // Adds up to `entries_max` entries: fewer if their sets are long, and none while it still seeks
+    // the start of a long delta. broken: the keyspace was replaced or is incomplete, or a
+    // withdrawal was lost.
     [[nodiscard]] ReadOutcome read(ReaderNumber reader,
                                    std::size_t entries_max,
                                    std::vector<Entry>& entries);
@@ -227,9 +246,20 @@ class ClaimStore {
     void write(Entry entry, std::uint64_t now_ms);
     // Starts a new generation with the same content. All other routers must then read a snapshot.
     void renew(const Generation& generation);
-    // Raises the floor above the records withdrawn before `before_ms`, and further if more than
-    // `withdrawn_max` are kept. Checks at most `looked_at_max` records.
+    // Raises our floor above the records withdrawn before `before_ms`. Raises any floor further if
+    // more than withdrawn_share() and `withdrawn_max` are kept; in a crowded table, the limit of
+    // the same name replaces the latter. Checks at most `looked_at_max` records of each keyspace.
     void collect(std::uint64_t before_ms, std::size_t withdrawn_max, std::size_t looked_at_max);
+    // Adds up to `loads_max` of our loads that have changed since their claims were written, for
+    // claims up to version `written_to`. The reader is one of open_load_reader().
+    [[nodiscard]] ReadOutcome read_loads(ReaderNumber reader,
+                                         std::uint64_t written_to,
+                                         std::size_t loads_max,
+                                         AgentLoadList& loads);
+
+    [[nodiscard]] ReaderNumber open_load_reader() {
+        return open_reader_at(own_, keyspaces_[own_]->head);
+    }
 
     // Number of our claims that refer to this set.
     [[nodiscard]] std::uint32_t own_set_users(std::uint64_t hash) const;
@@ -320,6 +350,13 @@ class ClaimStore {
     // Withdrawn records in live keyspaces. O(number of routers).
     [[nodiscard]] std::size_t withdrawn() const;
 
+    // The withdrawn records that each router may keep in unused room: a quarter of the room that
+    // live records leave, divided among the routers. As of the last collect().
+    [[nodiscard]] std::uint32_t withdrawn_share() const noexcept { return withdrawn_share_; }
+
+    // counted(), without the withdrawn records that only borrow unused room. O(number of routers).
+    [[nodiscard]] std::uint32_t occupied() const;
+
     // Records forgotten early because a keyspace had more than withdrawn_max.
     [[nodiscard]] std::uint64_t withdrawn_given_up() const noexcept { return withdrawn_given_up_; }
 
@@ -337,12 +374,25 @@ class ClaimStore {
         std::uint16_t keyspaces = 0;  // including those to be freed
     };
 
+    struct Unread {
+        routing::AgentId key;
+        std::uint64_t version = 0;
+        std::uint64_t end = 0;
+        RecordKind kind = RecordKind::claim;
+    };
+
     struct Reader {
         KeyspaceNumber keyspace = kNoKeyspace;
         std::uint32_t next = kNoSlot;
         std::uint64_t position = 0;  // all changes up to this version were returned
         bool open = false;
-        bool whole = true;  // the keyspace was not replaced
+        bool whole = true;        // the keyspace was not replaced
+        bool is_range = false;    // opened by open_reader()
+        bool is_seeking = false;  // records before `next` may be above `position`
+        bool has_lost_withdrawal = false;
+        // Withdrawals above `position` that the keyspace has forgotten, by version. The receiver
+        // may have got their records as live ones.
+        std::list<Unread> unread{};
     };
 
     struct Task {
@@ -371,6 +421,15 @@ class ClaimStore {
 
     [[nodiscard]] std::uint32_t room_below(std::uint32_t most) const noexcept {
         return counted() < most ? std::min(most - counted(), table_.room()) : 0;
+    }
+
+    [[nodiscard]] std::uint32_t borrowed_by(const Keyspace& keyspace) const noexcept {
+        return keyspace.gone - std::min(keyspace.gone, options_.limits.withdrawn_max);
+    }
+
+    // Withdrawn records then get no unused room, even for a moment.
+    [[nodiscard]] bool is_crowded() const noexcept {
+        return counted() >= options_.limits.records_max - options_.limits.records_max / 16;
     }
 
     // claim_store.cpp
@@ -405,6 +464,8 @@ class ClaimStore {
     void link_gone(Keyspace& keyspace, std::uint32_t slot, std::uint64_t now_ms);
     void unlink_gone(Keyspace& keyspace, std::uint32_t slot);
     void forget_oldest(KeyspaceNumber number);
+    [[nodiscard]] bool has_too_many_withdrawn(KeyspaceNumber number) const;
+    void keep_for_readers(const Keyspace& keyspace, const Slot& slot);
 
     // claim_store_best.cpp
     [[nodiscard]] bool is_shown(const Slot& slot) const;
@@ -419,6 +480,7 @@ class ClaimStore {
 
     // claim_store_work.cpp
     [[nodiscard]] ReaderNumber open_reader_at(KeyspaceNumber number, std::uint32_t slot);
+    void seek(Reader& reader);
     [[nodiscard]] bool notify_some(Task& task, std::size_t& budget);
     [[nodiscard]] bool retire_some(Task& task, std::size_t& budget);
     [[nodiscard]] bool collect_some(Task& task, std::size_t& budget);
@@ -442,7 +504,10 @@ class ClaimStore {
     CapabilitySets sets_;
     Tombstones grave_;
     std::uint32_t spare_ = 0;  // records of keyspaces that are not live
+    std::uint32_t withdrawn_share_ = 0;
     std::uint64_t withdrawn_given_up_ = 0;
+    std::size_t unread_withdrawals_ = 0;  // of all readers
+    std::uint64_t now_ms_ = 0;            // at the last call of work()
     std::vector<Origin> origins_;
     std::vector<std::uint16_t> free_origins_;
     std::unordered_map<std::uint64_t, std::uint16_t> places_;  // by router

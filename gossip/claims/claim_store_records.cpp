@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "gossip/claims/claim_store.h"
 #include "routing/base/check.h"
@@ -25,6 +26,10 @@ struct Printed {
 };
 
 static_assert(sizeof(Printed) == 64);
+
+// A withdrawal is kept at least this long, unless the table is crowded. So peers and the consumer
+// of the changes learn of each departure in a large batch.
+constexpr std::uint64_t kWithdrawalGraceMs = 1'000;
 
 }  // namespace
 
@@ -118,6 +123,7 @@ void ClaimStore::fill(Slot& slot, Keyspace& keyspace, const Entry& entry) {
         slot.multi = body.multi ? 1 : 0;
         slot.load = entry.load.per_mille;
         slot.queue = entry.load.queue_depth;
+        slot.has_new_load = 0;
         slot.set = sets_.find(body.capabilities);
         sets_.hold(slot.set);
         ++keyspace.claims;
@@ -193,11 +199,21 @@ void ClaimStore::put(KeyspaceNumber number, const Entry& entry, std::uint64_t no
             forget_provisional(entry.key);
         }
     }
-    if (keyspace.gone > options_.limits.withdrawn_max) {
+    if (has_too_many_withdrawn(number)) {
         ++withdrawn_given_up_;
         keyspace.floor = std::max(keyspace.floor, table_[keyspace.gone_head].version);
         forget_oldest(number);
     }
+}
+
+// The limit that applies at once; collect() applies the lasting one. Our own withdrawals only
+// replace live records, so they can wait for that even in a crowded table.
+bool ClaimStore::has_too_many_withdrawn(KeyspaceNumber number) const {
+    const Keyspace& keyspace = *keyspaces_[number];
+    const StoreLimits& limits = options_.limits;
+    return keyspace.gone > std::max(limits.withdrawn_max, withdrawn_share_) &&
+           (keyspace.gone > limits.withdrawn_spare_max || keyspace.role == KeyspaceRole::staged ||
+            (number != own_ && is_crowded()));
 }
 
 void ClaimStore::write(Entry entry, std::uint64_t now_ms) {
@@ -225,19 +241,44 @@ std::uint32_t ClaimStore::own_set_users(std::uint64_t hash) const {
 void ClaimStore::collect(std::uint64_t before_ms,
                          std::size_t withdrawn_max,
                          std::size_t looked_at_max) {
-    const Keyspace& keyspace = *keyspaces_[own_];
-    std::uint64_t floor = 0;
-    std::size_t left = keyspace.gone;
-    for (std::uint32_t slot = keyspace.gone_head; slot != kNoSlot && looked_at_max > 0;
-         slot = table_[slot].mobility) {
-        if (table_[slot].since >= before_ms && left <= withdrawn_max) {
-            break;
+    const StoreLimits& limits = options_.limits;
+    const std::size_t live = counted() - withdrawn();
+    const std::size_t unused = limits.records_max - std::min<std::size_t>(limits.records_max, live);
+    withdrawn_share_ = static_cast<std::uint32_t>(std::min<std::size_t>(
+        unused / (kReservePart * places_.size()), limits.withdrawn_spare_max));
+    const bool lends_room = limits.withdrawn_spare_max != 0;
+    const bool has_room = lends_room && !is_crowded();
+    for (const Origin& origin : origins_) {
+        if (origin.live == kNoKeyspace) {
+            continue;
         }
-        floor = table_[slot].version;
-        --left;
-        --looked_at_max;
+        const Keyspace& keyspace = *keyspaces_[origin.live];
+        const bool is_own = origin.live == own_;
+        const std::size_t least =
+            has_room || (is_own && !lends_room) ? withdrawn_max : limits.withdrawn_max;
+        const std::size_t kept = std::max<std::size_t>(withdrawn_share_, least);
+        std::uint64_t floor = 0;
+        std::uint32_t slot = keyspace.gone_head;
+        for (std::size_t passed = 0; slot != kNoSlot && passed < looked_at_max; ++passed) {
+            const Slot& oldest = table_[slot];
+            const bool is_recent = has_room && now_ms_ < oldest.since + kWithdrawalGraceMs;
+            const bool has_expired = is_own && oldest.since < before_ms;
+            if (!has_expired && (keyspace.gone - passed <= kept || is_recent)) {
+                break;
+            }
+            floor = oldest.version;
+            slot = oldest.mobility;
+        }
+        raise_floor(origin.live, floor);
     }
-    raise_floor(own_, floor);
+}
+
+std::uint32_t ClaimStore::occupied() const {
+    std::uint32_t borrowed = 0;
+    for (const Origin& origin : origins_) {
+        borrowed += origin.live == kNoKeyspace ? 0 : borrowed_by(*keyspaces_[origin.live]);
+    }
+    return counted() - borrowed;
 }
 
 void ClaimStore::raise_floor(KeyspaceNumber number, std::uint64_t floor) {
@@ -279,10 +320,27 @@ void ClaimStore::forget_oldest(KeyspaceNumber number) {
     Keyspace& keyspace = *keyspaces_[number];
     const std::uint32_t slot = keyspace.gone_head;
     const routing::AgentId key = table_[slot].key;
+    keep_for_readers(keyspace, table_[slot]);
     unlink_gone(keyspace, slot);
     free_record(keyspace, slot);
     if (keyspace.role == KeyspaceRole::live) {
         drop_stale(origins_[keyspace.origin], key);
+    }
+}
+
+void ClaimStore::keep_for_readers(const Keyspace& keyspace, const Slot& slot) {
+    for (const ReaderNumber number : keyspace.readers) {
+        Reader& reader = readers_[number];
+        if (!reader.is_range || reader.has_lost_withdrawal || slot.version <= reader.position) {
+            continue;
+        }
+        if (unread_withdrawals_ < options_.limits.unread_withdrawals_max) {
+            reader.unread.push_back({slot.key, slot.version, slot.tenant, slot.kind});
+            ++unread_withdrawals_;
+        } else {
+            reader.has_lost_withdrawal = true;
+            unread_withdrawals_ -= std::exchange(reader.unread, {}).size();
+        }
     }
 }
 
@@ -369,9 +427,12 @@ bool ClaimStore::set_load(RouterId router,
     if (slot == kNoSlot || table_[slot].gone != 0 || table_[slot].kind != RecordKind::claim) {
         return false;
     }
-    table_[slot].load = load.per_mille;
-    table_[slot].queue = load.queue_depth;
-    if (best_slot(agent) == slot) {
+    Slot& claim = table_[slot];
+    claim.has_new_load |= claim.load != load.per_mille || claim.queue != load.queue_depth ? 1 : 0;
+    claim.load = load.per_mille;
+    claim.queue = load.queue_depth;
+    // A route may use a claim that does not win, if the winner's router cannot be reached.
+    if (router != self_ || best_slot(agent) == slot) {
         load_changes_.push_back(agent);
     }
     return true;

@@ -1,11 +1,19 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Background work in slices: reading ranges, reporting changes, freeing keyspaces.
 #include <algorithm>
+#include <utility>
 
 #include "gossip/claims/claim_store.h"
 #include "routing/base/check.h"
 
 namespace posthaste::gossip::claims {
+
+namespace {
+
+// Records that a reader passes in one call without returning them: under 1 ms of cache misses.
+constexpr std::size_t kReaderStepsMax = 8'192;
+
+}  // namespace
 
 ClaimStore::ReaderNumber ClaimStore::open_reader_at(KeyspaceNumber number, std::uint32_t slot) {
     auto place = static_cast<ReaderNumber>(readers_.size());
@@ -27,6 +35,7 @@ void ClaimStore::close(ReaderNumber number) {
         auto& readers = keyspaces_[reader.keyspace]->readers;
         readers.erase(std::find(readers.begin(), readers.end(), number));
     }
+    unread_withdrawals_ -= std::exchange(reader.unread, {}).size();
     reader.open = false;
     free_readers_.push_back(number);
 }
@@ -38,18 +47,24 @@ void ClaimStore::close_reader(ReaderNumber reader) {
 ClaimStore::ReaderNumber ClaimStore::open_reader(RouterId router, std::uint64_t from) {
     const KeyspaceNumber number = known(router)->live;
     const Keyspace& keyspace = *keyspaces_[number];
-    std::uint32_t slot = keyspace.head;
-    if (from > 0) {
-        slot = kNoSlot;
-        for (std::uint32_t last = keyspace.tail; last != kNoSlot && table_[last].version > from;
-             last = table_[last].before) {
-            slot = last;
-        }
-    }
-    const ReaderNumber reader = open_reader_at(number, slot);
+    const ReaderNumber opened = open_reader_at(number, from == 0 ? keyspace.head : kNoSlot);
+    Reader& reader = readers_[opened];
     // A snapshot does not contain records that were withdrawn before it began.
-    readers_[reader].position = from == 0 ? keyspace.at.version : from;
-    return reader;
+    reader.position = from == 0 ? keyspace.at.version : from;
+    reader.is_range = true;
+    reader.is_seeking = from != 0;
+    reader.has_lost_withdrawal = reader.position < keyspace.floor;
+    return opened;
+}
+
+// Moves back from the newest record towards the first one above the reader's position.
+void ClaimStore::seek(Reader& reader) {
+    for (std::size_t steps = 0; steps < kReaderStepsMax && reader.is_seeking; ++steps) {
+        const std::uint32_t before =
+            reader.next == kNoSlot ? keyspaces_[reader.keyspace]->tail : table_[reader.next].before;
+        reader.is_seeking = before != kNoSlot && table_[before].version > reader.position;
+        reader.next = reader.is_seeking ? before : reader.next;
+    }
 }
 
 ReadOutcome ClaimStore::read(ReaderNumber number,
@@ -57,25 +72,52 @@ ReadOutcome ClaimStore::read(ReaderNumber number,
                              std::vector<Entry>& entries) {
     Reader& reader = readers_[number];
     CHECK(reader.open);
+    if (!reader.whole || reader.has_lost_withdrawal ||
+        keyspaces_[reader.keyspace]->applied_to != 0) {
+        return ReadOutcome::broken;
+    }
+    seek(reader);
+    if (reader.is_seeking) {
+        return ReadOutcome::more;
+    }
+    const auto has_more = [&reader] { return reader.next != kNoSlot || !reader.unread.empty(); };
+    std::size_t set_bytes = 0;
+    for (std::size_t i = 0; i < entries_max && has_more() && set_bytes < kReadSetBytesMax; ++i) {
+        if (reader.next == kNoSlot || (!reader.unread.empty() && reader.unread.front().version <
+                                                                     table_[reader.next].version)) {
+            const Unread& gone = reader.unread.front();
+            entries.push_back({gone.kind, true, gone.key, gone.version, {}, {}, {}, gone.end});
+            reader.unread.pop_front();
+            --unread_withdrawals_;
+        } else {
+            entries.push_back(entry_of(table_[reader.next]));
+            reader.next = table_[reader.next].after;
+        }
+        set_bytes += entries.back().set.size();
+        reader.position = std::max(reader.position, entries.back().version);
+    }
+    return has_more() ? ReadOutcome::more : ReadOutcome::end;
+}
+
+ReadOutcome ClaimStore::read_loads(ReaderNumber number,
+                                   std::uint64_t written_to,
+                                   std::size_t loads_max,
+                                   AgentLoadList& loads) {
+    Reader& reader = readers_[number];
     if (!reader.whole) {
         return ReadOutcome::broken;
     }
-    // A record that was sent as live may have been withdrawn and forgotten since. The receiver
-    // would never learn of that.
-    if (keyspaces_[reader.keyspace]->floor > reader.position) {
-        return ReadOutcome::broken;
-    }
-    std::size_t set_bytes = 0;
-    for (std::size_t i = 0;
-         i < entries_max && reader.next != kNoSlot && set_bytes < kReadSetBytesMax;
-         ++i) {
+    for (std::size_t steps = 0; steps < kReaderStepsMax && loads.size() < loads_max; ++steps) {
+        if (reader.next == kNoSlot || table_[reader.next].version > written_to) {
+            return ReadOutcome::end;
+        }
         const Slot& slot = table_[reader.next];
-        entries.push_back(entry_of(slot));
-        set_bytes += entries.back().set.size();
-        reader.position = std::max(reader.position, slot.version);
+        if (slot.gone == 0 && slot.has_new_load != 0) {
+            loads.emplace_back(slot.key, routing::Load{slot.load, slot.queue});
+        }
         reader.next = slot.after;
     }
-    return reader.next == kNoSlot ? ReadOutcome::end : ReadOutcome::more;
+    return ReadOutcome::more;
 }
 
 void ClaimStore::notify_all(KeyspaceNumber number, KeyspaceNumber against) {
@@ -101,9 +143,17 @@ bool ClaimStore::is_being_notified(KeyspaceNumber number) const {
     });
 }
 
+bool ClaimStore::is_reporting() const {
+    return std::ranges::any_of(tasks_, [this](const Task& task) {
+        return task.kind == Task::Kind::notify ||
+               (task.kind == Task::Kind::retire && !keyspaces_[task.keyspace]->silent);
+    });
+}
+
 bool ClaimStore::same_claim(const Slot& slot, KeyspaceNumber other) const {
     const std::uint32_t twin = table_.find(slot.key, other);
-    return twin != kNoSlot && table_[twin].gone == 0 && body_of(table_[twin]) == body_of(slot);
+    return twin != kNoSlot && table_[twin].gone == 0 && body_of(table_[twin]) == body_of(slot) &&
+           table_[twin].load == slot.load && table_[twin].queue == slot.queue;
 }
 
 // Removes the agent's claim from before the restart. Otherwise it would be valid again when its
@@ -218,6 +268,7 @@ void ClaimStore::expire_stale(std::uint64_t now_ms) {
 }
 
 bool ClaimStore::work(std::size_t budget, std::uint64_t now_ms) {
+    now_ms_ = now_ms;
     expire_stale(now_ms);
     expire_provisional(now_ms);
     check_some(budget / 2 + 1);

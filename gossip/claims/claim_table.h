@@ -23,7 +23,7 @@ inline constexpr std::uint32_t kNoSlot = 0xffff'ffff;
 struct Slot {
     routing::AgentId key;
     std::uint64_t version = 0;
-    std::uint64_t since = 0;  // withdrawn records of ours: time of withdrawal
+    std::uint64_t since = 0;  // withdrawn records: when this store got the withdrawal
     std::uint32_t epoch = 0;  // withdrawn records: the previous one in the list
     // Capability sets: number of claims in the keyspace that use it. Withdrawn records: the next
     // one in the list.
@@ -35,7 +35,8 @@ struct Slot {
     std::uint32_t before = kNoSlot;  // previous slot of the keyspace, by version
     std::uint32_t after = kNoSlot;
     std::uint16_t keyspace = 0;
-    RecordKind kind = RecordKind::claim;
+    RecordKind kind : 7;
+    std::uint8_t has_new_load : 1 = 0;  // the load has changed since the record was written
     std::uint8_t state : 2 = 0;
     std::uint8_t sticky : 1 = 0;
     std::uint8_t multi : 1 = 0;

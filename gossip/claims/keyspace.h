@@ -36,6 +36,10 @@ struct Keyspace {
     bool collected = false;  // work() is raising its floor
     std::uint16_t origin = 0;
     Position at;
+    // While a long delta is incomplete: the version of its last applied record; otherwise 0. The
+    // contents are then newer than `at`, so no other router may read them.
+    std::uint64_t applied_to = 0;
+    std::uint64_t fingerprint_at = 0;  // while `applied_to` is set: the fingerprint at `at`
     std::uint64_t floor = 0;
     std::uint64_t stale_until_ms = 0;
     std::uint32_t head = kNoSlot;

@@ -4,6 +4,7 @@ gossip_claims_lib = static_library(
   'gossip_claims',
   [
     'capability_sets.cpp',
+    'catch_up.cpp',
     'claim_store.cpp',
     'claim_store_best.cpp',
     'claim_store_checks.cpp',
@@ -22,6 +23,7 @@ gossip_claims_lib = static_library(
     'session.cpp',
     'session_checks.cpp',
     'session_digest.cpp',
+    'session_loads.cpp',
     'session_owners.cpp',
     'session_questions.cpp',
     'session_ranges.cpp',

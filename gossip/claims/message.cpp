@@ -150,6 +150,12 @@ class Writer {
         }
     }
 
+    void operator()(const LoadsAsk& /*request*/) {}
+
+    void operator()(const OutageReport& report) { out_.u32(report.age_ms); }
+
+    void operator()(const Echo& echo) { out_.u8(echo.is_reply ? 1 : 0); }
+
     void operator()(const HolderQuestion& question) {
         out_.u64(question.number);
         out_.id(question.agent);

@@ -55,16 +55,20 @@ enum class MessageKind : std::uint8_t {
     holder_question,
     holder_answer,
     tenants,
+    loads_ask,
+    outage_report,
+    echo,
 };
 
-inline constexpr std::array<std::string_view, 26> kMessageNames = {
+inline constexpr std::array<std::string_view, 29> kMessageNames = {
     "none",          "hello",       "digest-root", "digest-rows",
     "pull",          "range-begin", "range-chunk", "range-commit",
     "range-abort",   "push",        "load",        "version-mismatch",
     "superseded",    "not-here",    "discover",    "discovered",
     "buckets-ask",   "buckets",     "bucket-ask",  "bucket-entries",
     "rows-ask",      "providers",   "owners",      "holder-question",
-    "holder-answer", "tenants"};
+    "holder-answer", "tenants",     "loads-ask",   "outage-report",
+    "echo"};
 
 [[nodiscard]] constexpr std::string_view name_of(MessageKind kind) noexcept {
     return kMessageNames[static_cast<std::size_t>(kind)];
@@ -135,7 +139,7 @@ struct Push {
 
 struct LoadUpdate {
     Generation generation;  // of the sender's keyspace
-    std::vector<std::pair<routing::AgentId, routing::Load>> loads;
+    AgentLoadList loads;
 };
 
 // Response to a range that was not newer: the responder's row.
@@ -227,6 +231,20 @@ struct ClaimTenants {
     std::vector<std::uint64_t> tenants;
 };
 
+// Requests the loads that have changed since their claims were written. Releases before 1.5.0 skip
+// this message and the next.
+struct LoadsAsk {};
+
+// A publisher may have been given a list without the receiver's subscribers.
+struct OutageReport {
+    std::uint32_t age_ms = 0;  // of the last such list
+};
+
+// See DelayProbe.
+struct Echo {
+    bool is_reply = false;
+};
+
 // In the order of MessageKind.
 using Message = std::variant<std::monostate,
                              Hello,
@@ -253,7 +271,10 @@ using Message = std::variant<std::monostate,
                              Owners,
                              HolderQuestion,
                              HolderAnswer,
-                             ClaimTenants>;
+                             ClaimTenants,
+                             LoadsAsk,
+                             OutageReport,
+                             Echo>;
 
 [[nodiscard]] inline MessageKind kind_of(const Message& message) noexcept {
     return static_cast<MessageKind>(message.index());

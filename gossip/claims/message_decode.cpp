@@ -286,6 +286,12 @@ Decoded read_body(MessageKind kind, OctetReader& in) {
             return read_holder_answer(in);
         case MessageKind::tenants:
             return read_tenants(in);
+        case MessageKind::loads_ask:
+            return LoadsAsk{};
+        case MessageKind::outage_report:
+            return OutageReport{in.u32()};
+        case MessageKind::echo:
+            return Echo{read_flag(in)};
     }
     return tl::unexpected(Refusal::unknown_message);
 }

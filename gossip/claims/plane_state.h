@@ -7,12 +7,14 @@
 #include <array>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <string>
 #include <unordered_map>
 #include <unordered_set>
 #include <vector>
 
+#include "gossip/claims/catch_up.h"
 #include "gossip/claims/consistency.h"
 #include "gossip/claims/message.h"
 #include "gossip/claims/own_claims.h"
@@ -33,6 +35,7 @@ struct PlaneOptions {
     std::uint64_t digest_ms = 1'000;          // interval of digests, to a random peer each time
     std::uint64_t push_ms = 10;               // delay to combine changes into one push
     std::uint64_t load_ms = 100;              // the same for loads
+    std::uint64_t resend_loads_ms = 2'000;    // least time between two resends of all loads
     std::uint64_t floor_ms = 10'000;          // interval at which peers learn the floor
     std::uint64_t pull_idle_ms = 10'000;      // timeout of a range without progress
     std::uint64_t behind_ms = 1'000;          // how long a small lag is left to pushes
@@ -43,8 +46,8 @@ struct PlaneOptions {
     std::uint32_t push_peers_in_turn = 32;
     std::uint32_t push_entries_max = kEntriesMax;  // also limits a chunk
     std::uint32_t chunk_entries = 256;
-    // In versions. A peer that is further behind gets a snapshot, which is read in slices. A delta
-    // is read and applied in one go, which takes about 0.5 µs a record.
+    // A delta of up to this many records is applied in one go, which takes about 0.5 µs a record. A
+    // longer one is applied in parts of this size.
     std::uint32_t delta_entries_max = 2'048;
     std::uint32_t pulls_max = 8;                   // per session
     std::uint32_t streams_max = 64;                // per session
@@ -128,6 +131,7 @@ struct PlaneState {
           cluster(cluster_hash(wanted.cluster)),
           store(wanted.store, self, generation, key),
           own(store, wanted.own),
+          catch_up(store, wanted.delta_entries_max),
           asked(wanted.asked_max, key),
           random_state(random_seed) {}
 
@@ -237,6 +241,7 @@ struct PlaneState {
     std::uint32_t cluster;
     ClaimStore store;
     OwnClaims own;
+    CatchUp catch_up;
     PlaneCounters counters;
     std::deque<Event> events;
     std::unordered_map<std::uint64_t, Session*> established;  // by router
@@ -258,6 +263,7 @@ struct PlaneState {
     routing::AgingIds<Question> asked;
     std::deque<ProviderQuestion> questions;
     std::vector<HolderMessage> holder_messages;
+    std::map<RouterId, OutageReport> outage_reports;         // the last one of each peer
     std::unordered_map<std::uint64_t, PendingCheck> checks;  // by number
     PushFrame push_frame;
     // By router, for those with a session.

@@ -89,7 +89,6 @@ void RoutePlane::set_options(const PlaneOptions& next) noexcept {
 void RoutePlane::on_timer(std::uint64_t now_ms) {
     state_.now_ms = now_ms;
     state_.asked.expire(state_.options.asked_ms, now_ms);
-    state_.own.collect(now_ms);
     if (!work_held_) {
         more_work_ = state_.store.work(state_.options.work_budget, now_ms);
     }
@@ -105,6 +104,7 @@ void RoutePlane::on_timer(std::uint64_t now_ms) {
     if (now_ms >= next_push_ms_) {
         next_push_ms_ = now_ms + state_.options.push_ms;
         push_all();
+        state_.own.collect(now_ms);  // only now, so that peers have got the withdrawals
     }
     if (now_ms >= next_load_ms_) {
         send_loads(now_ms);
@@ -182,11 +182,14 @@ void RoutePlane::send_loads(std::uint64_t now_ms) {
                             [](const auto& one) { return one.second == routing::kSilentLoad; })) {
         push_all();
     }
+    state_.push_frame = {};  // a peer that gets it later would be left with the old loads
     const Message message = LoadUpdate{state_.store.row(state_.store.self())->at.generation, loads};
     const auto frame = encode(message, state_.cluster);
     for (Session* const peer : state_.peers) {
         if (peer->waiting() < state_.options.out_low) {
             peer->send_frame(kind_of(message), frame);
+        } else {
+            peer->resend_loads();
         }
     }
 }
@@ -204,14 +207,30 @@ void RoutePlane::set_member(RouterId router, Membership membership) {
     if (membership == Membership::forgotten) {
         state_.store.forget(router);
         state_.behind.erase(number(router));
-        return;
+    } else {
+        state_.store.set_eligible(router, membership == Membership::alive);
     }
-    state_.store.set_eligible(router, membership == Membership::alive);
+    state_.catch_up.follow_member(router, state_.now_ms);
     // If its host has restarted, only a message shows that the connection is dead.
     if (Session* const session = state_.session_of(router);
         session != nullptr && membership == Membership::alive) {
         session->send_root();
     }
+}
+
+bool RoutePlane::has_leftovers_at_peers(RouterId router) const {
+    return std::ranges::any_of(
+        state_.peers, [router](const Session* peer) { return peer->has_leftovers_of(router); });
+}
+
+void RoutePlane::send_outage_report(RouterId peer, const OutageReport& report) {
+    if (Session* const session = state_.session_of(peer)) {
+        session->send(report);
+    }
+}
+
+std::map<RouterId, OutageReport> RoutePlane::take_outage_reports() {
+    return std::exchange(state_.outage_reports, {});
 }
 
 void RoutePlane::send_holder_message(const HolderMessage& message) {
@@ -265,6 +284,7 @@ bool RoutePlane::tell_not_here(RouterId router, const routing::AgentId& agent) {
 }
 
 std::vector<routing::AgentId> RoutePlane::take_changes() {
+    taken_changes_ += changes_.size();
     return std::exchange(changes_, {});
 }
 

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -60,6 +61,12 @@ class RoutePlane {
     void set_options(const PlaneOptions& next) noexcept;
     void set_member(RouterId router, Membership membership);
 
+    // Removes the claims of a router that is out. They are read again if it returns.
+    void drop_claims(RouterId router) { state_.store.drop_claims(router); }
+
+    // Whether a peer has claims of a router that is not alive and has no claims here.
+    [[nodiscard]] bool has_leftovers_at_peers(RouterId router) const;
+
     // While this router needs tenants, it reads the keyspace of a router that tells them only from
     // such a router.
     void set_needs_tenants(bool needs) noexcept { state_.needs_tenants = needs; }
@@ -101,6 +108,9 @@ class RoutePlane {
     // It is lost if there is no session with the peer.
     void send_holder_message(const HolderMessage& message);
     [[nodiscard]] std::vector<HolderMessage> take_holder_messages();
+    // It is lost if there is no session with the peer.
+    void send_outage_report(RouterId peer, const OutageReport& report);
+    [[nodiscard]] std::map<RouterId, OutageReport> take_outage_reports();
     // Compares digests with every peer now.
     void compare_all();
     // Null: no session, or no comparison yet.
@@ -114,6 +124,15 @@ class RoutePlane {
     [[nodiscard]] std::vector<routing::AgentId> take_changes();
     [[nodiscard]] std::vector<routing::AgentId> take_load_changes();
     [[nodiscard]] std::vector<Event> take_events();
+
+    // The agents that take_changes() has returned since the start, and those that it has yet to.
+    [[nodiscard]] std::uint64_t taken_changes() const noexcept { return taken_changes_; }
+
+    [[nodiscard]] std::size_t untaken_changes() const noexcept {
+        return changes_.size() + state_.store.untaken_changes();
+    }
+
+    [[nodiscard]] const CatchUp& catch_up() const noexcept { return state_.catch_up; }
 
     // See ClaimStore.
     bool set_mark(ClaimStore::Mark mark, const routing::AgentId& agent, bool on) {
@@ -158,6 +177,7 @@ class RoutePlane {
     std::unordered_map<ConnectionId, std::unique_ptr<Session>> sessions_;
     std::vector<routing::AgentId> changes_;
     std::deque<routing::AgentId> unnoted_;  // changes that OwnClaims has not seen yet
+    std::uint64_t taken_changes_ = 0;
     PushBasis push_basis_;
     std::size_t push_turn_ = 0;   // index of the next peer
     std::size_t peers_done_ = 0;  // peers in a row that have all of `push_basis_`

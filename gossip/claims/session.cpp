@@ -41,6 +41,8 @@ void Session::on_bytes(std::span<const std::uint8_t> bytes, std::uint64_t now_ms
         return;
     }
     state_.counters.bytes_received += bytes.size();
+    heard_ms_ = now_ms;
+    const std::size_t received = bytes.size();
     // In pieces, so that at most one frame is buffered.
     while (!bytes.empty() && !closed_) {
         const std::size_t piece = std::min(bytes.size(), kFrameBytesMax);
@@ -67,6 +69,7 @@ void Session::on_bytes(std::span<const std::uint8_t> bytes, std::uint64_t now_ms
             }
         }
     }
+    follow_delay(received, now_ms);
     pump(now_ms);
 }
 
@@ -87,6 +90,7 @@ void Session::end_all() {
         ++state_.counters.pulls_failed;
     }
     pulls_.clear();
+    close_load_reader();
     while (!streams_.empty()) {
         drop_stream(streams_.size() - 1);
     }
@@ -94,6 +98,7 @@ void Session::end_all() {
         state_.established.erase(number(peer_));
         state_.peers.erase(std::ranges::lower_bound(state_.peers, peer_, {}, &Session::peer));
         ++state_.peer_changes;
+        state_.catch_up.set_delayed(peer_, false, heard_ms_);
         if (const auto compared = state_.compared.extract(number(peer_))) {
             state_.note_drift(compared.mapped().drift, {});
         }
@@ -123,7 +128,7 @@ void Session::on_timer(std::uint64_t now_ms) {
         }
     }
     pump(now_ms);
-    if (!established_ || !pulls_.empty() || !streams_.empty()) {
+    if (!established_ || !pulls_.empty() || !streams_.empty() || owes_loads_ || load_reader_) {
         want_timer();
     }
 }
@@ -213,6 +218,7 @@ void Session::take(const Hello& hello, std::uint64_t now_ms) {
     if (initiated_) {
         send_root();
     }
+    resend_loads();
     static_cast<void>(now_ms);
 }
 

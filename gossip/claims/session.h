@@ -4,15 +4,17 @@
 //
 // It sends our hello, compares digests, pulls newer ranges from the peer, serves the peer's pulls,
 // and pushes our changes. Received ranges are applied at their commit, and discarded if the session
-// ends before. Output is produced when the transport takes it. So a slow peer costs at most out_low
-// bytes, and a reader for each range.
+// ends before; only a long delta is applied as it arrives. Output is produced when the transport
+// takes it. So a slow peer costs at most out_low bytes, and a reader for each range.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <vector>
 
+#include "gossip/claims/delay_probe.h"
 #include "gossip/claims/frame_reader.h"
 #include "gossip/claims/plane_state.h"
 #include "routing/base/token_bucket.h"
@@ -59,6 +61,12 @@ class Session {
     // are none, sends the new floor.
     Pushed push();
 
+    // The peer has missed loads. They are sent again when the connection has nothing else to carry.
+    void resend_loads();
+
+    // Whether the peer has claims of a router that is not alive and has no claims here.
+    [[nodiscard]] bool has_leftovers_of(RouterId router) const { return echoed_.contains(router); }
+
     // The plane has taken this session from PlaneState::senders.
     void note_sender_taken() noexcept { is_sender_ = false; }
 
@@ -75,6 +83,9 @@ class Session {
     [[nodiscard]] std::optional<Refusal> closed() const noexcept { return closed_; }
 
     [[nodiscard]] std::size_t waiting() const noexcept { return out_.size() - out_start_; }
+
+    // When the peer last sent anything.
+    [[nodiscard]] std::uint64_t heard_ms() const noexcept { return heard_ms_; }
 
     [[nodiscard]] std::size_t pulls() const noexcept { return pulls_.size(); }
 
@@ -93,6 +104,7 @@ class Session {
         std::uint64_t count = 0;
         bool repair = false;
         bool begun = false;
+        bool has_missed_loads = false;  // loads arrived that may be newer than those in the range
         KeyspaceNumber staging = kNoKeyspace;  // of a snapshot
         std::vector<Entry> entries{};          // of a delta
     };
@@ -125,6 +137,7 @@ class Session {
     void take(const VersionMismatch& mismatch, std::uint64_t now_ms);
     void take(const Superseded& hint, std::uint64_t now_ms);
     void take(const NotHere& hint, std::uint64_t now_ms);
+    void note_leftovers(const DigestRows& digest);
     [[nodiscard]] bool consider(const DigestRow& row, bool urgent, std::uint64_t now_ms);
     [[nodiscard]] bool consider_own(const DigestRow& row);
     [[nodiscard]] bool may_wait(const DigestRow& row, const DigestRow& held, std::uint64_t now_ms);
@@ -137,8 +150,14 @@ class Session {
     void take(const RangeCommit& commit, std::uint64_t now_ms);
     void take(const Push& push, std::uint64_t now_ms);
     void take_abort(const RangeAbort& abort, std::uint64_t now_ms);
+    void extend_delta(std::vector<Pulling>::iterator pull,
+                      std::span<const Entry> entries,
+                      std::uint64_t now_ms);
     [[nodiscard]] std::vector<Pulling>::iterator find_pull(std::uint32_t id);
     void fail(std::vector<Pulling>::iterator pull, Refusal why, bool tell);
+    [[nodiscard]] std::optional<Refusal> apply_delta(const Range& range,
+                                                     std::span<const Entry> entries,
+                                                     std::uint64_t now_ms);
     [[nodiscard]] std::optional<Refusal> commit(Pulling& pull,
                                                 const RangeCommit& commit,
                                                 std::uint64_t now_ms);
@@ -160,6 +179,9 @@ class Session {
     void take(const Discover& request, std::uint64_t now_ms);
     void take(const Discovered& answer, std::uint64_t now_ms);
     void take(const Providers& answer, std::uint64_t now_ms);
+    void take(const OutageReport& report, std::uint64_t now_ms);
+    void take(const Echo& echo, std::uint64_t now_ms);
+    void follow_delay(std::size_t received, std::uint64_t now_ms);
 
     // session_owners.cpp
     // Empty if no entry has an owner.
@@ -175,8 +197,14 @@ class Session {
     void take(const HolderQuestion& question, std::uint64_t now_ms);
     void take(const HolderAnswer& answer, std::uint64_t now_ms);
 
-    // session_checks.cpp
+    // session_loads.cpp
     void take(const LoadUpdate& update, std::uint64_t now_ms);
+    void take(const LoadsAsk& request, std::uint64_t now_ms);
+    void ask_for_loads(const Pulling& pull);
+    void resend_some_loads(std::uint64_t now_ms);
+    void close_load_reader();
+
+    // session_checks.cpp
     void take(const BucketsAsk& request, std::uint64_t now_ms);
     void take(const Buckets& answer, std::uint64_t now_ms);
     void take(const BucketAsk& request, std::uint64_t now_ms);
@@ -198,14 +226,18 @@ class Session {
     ConnectionId connection_;
     bool initiated_;
     bool established_ = false;
-    bool is_sender_ = false;   // it is in PlaneState::senders
-    bool is_timed_ = false;    // and in PlaneState::timed
-    bool rows_urgent_ = true;  // pull even a small lag after the next rows
+    bool is_sender_ = false;         // it is in PlaneState::senders
+    bool is_timed_ = false;          // and in PlaneState::timed
+    bool rows_urgent_ = true;        // pull even a small lag after the next rows
+    bool owes_loads_ = false;        // see resend_loads()
+    bool takes_long_deltas_ = true;  // releases before 1.5.0 abort them
     std::optional<RouterId> expected_;
     std::optional<Refusal> closed_;
     RouterId peer_{};
     std::uint64_t connected_ms_ = 0;
+    std::uint64_t heard_ms_ = 0;
     FrameReader frames_;
+    DelayProbe probe_;
     std::vector<routing::Fingerprint> owners_;  // for the next message
     std::vector<std::uint64_t> tenants_;
     std::vector<std::uint8_t> out_;
@@ -215,6 +247,12 @@ class Session {
     std::optional<ClaimStore::Check> suspect_;  // our entries of a bucket before its repair
     std::uint64_t next_check_ms_ = 0;  // earliest time of the next check caused by this peer's rows
     std::uint64_t next_root_ms_ = 0;   // earliest time of the next send_root_again()
+    std::uint64_t next_loads_ms_ = 0;  // earliest time of the next resend of all loads
+    std::optional<ClaimStore::ReaderNumber> load_reader_;  // of the resend in progress
+    Position loads_to_;                                    // our position at its start
+    // The peer's rows of routers that are not alive and have no claims here. Releases before 1.5.0
+    // compare those rows too, so `cluster check` passes there only if they get them back.
+    std::map<RouterId, DigestRow> echoed_;
     std::uint32_t next_pull_ = 1;
     std::vector<Pulling> pulls_;
     std::vector<Stream> streams_;

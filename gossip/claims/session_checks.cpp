@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Repairs keyspaces that have equal versions but different contents. Also handles load updates.
+// Repairs keyspaces that have equal versions but different contents.
 #include <algorithm>
 #include <iterator>
 #include <utility>
@@ -7,12 +7,6 @@
 #include "gossip/claims/session.h"
 
 namespace posthaste::gossip::claims {
-
-void Session::take(const LoadUpdate& update, std::uint64_t /*now_ms*/) {
-    for (const auto& [agent, load] : update.loads) {
-        state_.store.set_load(peer_, update.generation, agent, load);
-    }
-}
 
 // Asks the router that owns the keyspace, if there is a session with it. Otherwise checks our own
 // copy first, and asks the peer only if ours is damaged. Each peer can cause one such check per

@@ -7,6 +7,22 @@
 
 namespace posthaste::gossip::claims {
 
+namespace {
+
+// Routers forget one that is out at different times, and a router that has started since never knew
+// it. So they need not agree about its claims.
+std::vector<DigestRow> live_rows(const ClaimStore& store, std::span<const DigestRow> rows) {
+    std::vector<DigestRow> live(rows.begin(), rows.end());
+    std::erase_if(live, [&store](const DigestRow& row) { return !store.is_live(row.router); });
+    return live;
+}
+
+bool is_leftover(const ClaimStore& store, RouterId router) {
+    return !store.is_live(router) && store.keyspace(router) == nullptr;
+}
+
+}  // namespace
+
 void Session::send_root() {
     send(DigestRoot{state_.store.root()});
 }
@@ -38,21 +54,49 @@ void Session::note_comparison(std::span<const DigestRow> ours,
 void Session::take(const DigestRoot& digest, std::uint64_t now_ms) {
     if (digest.root == state_.store.root()) {
         note_comparison({}, {}, now_ms);
+        echoed_.clear();
+        if (const auto held = state_.store.row(peer_)) {
+            state_.catch_up.hear_owner(peer_, held->at, now_ms);
+        }
         return;
     }
     take(RowsAsk{}, now_ms);
 }
 
-void Session::take(const RowsAsk& /*request*/, std::uint64_t /*now_ms*/) {
-    send(DigestRows{.all = true, .answer = false, .rows = state_.store.rows()});
+void Session::take(const RowsAsk& /*request*/, std::uint64_t now_ms) {
+    std::vector<DigestRow> rows = state_.store.rows();
+    std::erase_if(echoed_,
+                  [this](const auto& each) { return !is_leftover(state_.store, each.first); });
+    for (const auto& [router, row] : echoed_) {
+        rows.push_back(row);
+    }
+    send(DigestRows{.all = true, .answer = false, .rows = std::move(rows)});
+    if (!echoed_.empty()) {
+        send_root_again(now_ms);  // the peer may have forgotten them
+    }
+}
+
+// Only an answer adds a row. A complete list may itself contain echoed rows, which would then go
+// back and forth forever.
+void Session::note_leftovers(const DigestRows& digest) {
+    const std::map<RouterId, DigestRow> before =
+        digest.all ? std::exchange(echoed_, {}) : std::map<RouterId, DigestRow>();
+    for (const DigestRow& row : digest.rows) {
+        if ((!digest.all || before.contains(row.router)) && is_leftover(state_.store, row.router) &&
+            echoed_.size() < state_.options.store.limits.origins_max) {
+            echoed_[row.router] = row;
+        }
+    }
 }
 
 void Session::take(const DigestRows& digest, std::uint64_t now_ms) {
     const std::vector<DigestRow> ours = digest.all ? state_.store.rows() : std::vector<DigestRow>();
     // The first rows of a session show what was missed before it.
     bool urgent = std::exchange(rows_urgent_, false) || digest.answer;
+    note_leftovers(digest);
     if (digest.all) {
-        note_comparison(ours, digest.rows, now_ms);
+        note_comparison(
+            live_rows(state_.store, ours), live_rows(state_.store, digest.rows), now_ms);
         if (needs_reconciliation(state_.compared[number(peer_)].drift,
                                  state_.options.max_version_drift)) {
             ++state_.counters.reconciliations;
@@ -90,6 +134,11 @@ bool Session::consider(const DigestRow& row, bool urgent, std::uint64_t now_ms) 
     if (store.forgotten(row.router)) {
         state_.refuse(Refusal::forgotten);
         return false;
+    }
+    if (row.router == peer_) {
+        state_.catch_up.hear_owner(row.router, row.at, now_ms);
+    } else {
+        state_.catch_up.hear(row.router, row.at, now_ms);
     }
     const auto held = store.row(row.router);
     if (held) {
@@ -159,12 +208,27 @@ void Session::pull(RouterId router,
         !state_.tell_tenants.contains(number(peer_))) {
         return;
     }
-    const auto held = state_.store.row(router);
-    const bool same = held && held->at.generation == generation && !repair;
+    // Membership would never tell us to forget a router that it does not know.
+    if ((router != peer_ && is_leftover(state_.store, router)) ||
+        !state_.catch_up.may_pull(router, now_ms)) {
+        return;
+    }
+    const Keyspace* const held = state_.store.keyspace(router);
+    std::uint64_t from =
+        held != nullptr && held->at.generation == generation && !repair ? held->at.version : 0;
+    // Only the owner is sure to be at least as far as the source of an incomplete delta. The last
+    // record is read again, because a range must not be empty.
+    if (from != 0 && held->applied_to != 0) {
+        if (Session* const owner = state_.session_of(router); owner != nullptr && owner != this) {
+            owner->pull(router, generation, now_ms, false);
+            return;
+        }
+        from = router == peer_ ? held->applied_to - 1 : 0;
+    }
     Pulling wanted{.id = next_pull_++,
                    .router = router,
                    .generation = generation,
-                   .from = same ? held->at.version : 0,
+                   .from = from,
                    .heard_ms = now_ms,
                    .repair = repair};
     state_.pulling[number(router)] = connection_;
@@ -180,6 +244,7 @@ void Session::heard_of(RouterId router, const Position& at, std::uint64_t now_ms
     }
     const auto held = state_.store.row(router);
     if (!held || held->at < at) {
+        state_.catch_up.hear(router, at, now_ms);
         pull(router, at.generation, now_ms, false);
     }
 }

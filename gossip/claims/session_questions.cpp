@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Questions about agents and capabilities, and their answers.
+// Questions about agents and capabilities, their answers, and outage reports.
 #include <algorithm>
 #include <string>
 #include <unordered_map>
@@ -137,6 +137,30 @@ void Session::take(const Providers& answer, std::uint64_t now_ms) {
         heard_of(peer_, at, now_ms);
     }
     state_.note(event);
+}
+
+void Session::take(const Echo& echo, std::uint64_t now_ms) {
+    if (echo.is_reply) {
+        probe_.note_reply(now_ms);
+    } else {
+        send(Echo{.is_reply = true});
+    }
+}
+
+void Session::follow_delay(std::size_t received, std::uint64_t now_ms) {
+    if (!established_) {
+        return;
+    }
+    if (probe_.note_bytes(received, now_ms)) {
+        send(Echo{});
+    }
+    state_.catch_up.set_delayed(peer_, probe_.is_delayed(now_ms), now_ms);
+}
+
+void Session::take(const OutageReport& report, std::uint64_t /*now_ms*/) {
+    if (state_.outage_reports.size() < state_.options.events_max) {
+        state_.outage_reports[peer_] = report;
+    }
 }
 
 }  // namespace posthaste::gossip::claims

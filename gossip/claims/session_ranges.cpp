@@ -11,6 +11,13 @@ namespace posthaste::gossip::claims {
 namespace {
 
 constexpr std::uint32_t kAttemptsMax = 3;  // without delay; further attempts follow the next digest
+// A range also carries the changes made while it is sent. With this many times the records of a
+// full table, these may take over 90% of the link.
+constexpr std::uint64_t kRangeTablesMax = 16;
+
+bool is_lack_of_room(Refusal why) {
+    return why == Refusal::store_full || why == Refusal::sets_full || why == Refusal::origins_full;
+}
 
 }  // namespace
 
@@ -24,6 +31,9 @@ void Session::fail(std::vector<Pulling>::iterator pull, Refusal why, bool tell) 
         state_.store.drop_staging(pull->staging);
     }
     state_.pulling.erase(number(pull->router));
+    if (is_lack_of_room(why)) {
+        state_.catch_up.note_refusal(pull->router, pull->count, heard_ms_);
+    }
     state_.refuse(why);
     ++state_.counters.pulls_failed;
     if (tell) {
@@ -77,7 +87,7 @@ void Session::take(const RangeChunk& chunk, std::uint64_t now_ms) {
         fail(pull, Refusal::malformed, true);
         return;
     }
-    if (pull->count >= std::uint64_t{2} * state_.options.store.limits.records_max) {
+    if (pull->count >= kRangeTablesMax * state_.options.store.limits.records_max) {
         fail(pull, Refusal::range_too_large, true);
         return;
     }
@@ -86,11 +96,7 @@ void Session::take(const RangeChunk& chunk, std::uint64_t now_ms) {
     pull->count += chunk.entries.size();
     state_.counters.entries_received += chunk.entries.size();
     if (pull->staging == kNoKeyspace) {
-        if (pull->count > std::uint64_t{2} * state_.options.delta_entries_max) {
-            fail(pull, Refusal::range_too_large, true);
-            return;
-        }
-        pull->entries.insert(pull->entries.end(), chunk.entries.begin(), chunk.entries.end());
+        extend_delta(pull, chunk.entries, now_ms);
         return;
     }
     const std::span<const Entry> entries(chunk.entries);
@@ -104,6 +110,40 @@ void Session::take(const RangeChunk& chunk, std::uint64_t now_ms) {
             return;
         }
     }
+}
+
+// Applies a long delta in parts, so that no single step grows with its length.
+void Session::extend_delta(std::vector<Pulling>::iterator pull,
+                           std::span<const Entry> entries,
+                           std::uint64_t now_ms) {
+    pull->entries.insert(pull->entries.end(), entries.begin(), entries.end());
+    if (pull->entries.size() <= state_.options.delta_entries_max) {
+        return;
+    }
+    const Range part{.router = pull->router,
+                     .from = pull->from,
+                     .to = {pull->generation, pull->entries.back().version},
+                     .is_part = true};
+    if (const auto why = apply_delta(part, pull->entries, now_ms)) {
+        fail(pull, *why, true);
+        return;
+    }
+    ask_for_loads(*pull);
+    pull->from = part.to.version;
+    pull->entries.clear();
+}
+
+// After a refusal, the next digest shows what to pull.
+std::optional<Refusal> Session::apply_delta(const Range& range,
+                                            std::span<const Entry> entries,
+                                            std::uint64_t now_ms) {
+    const UpdateResult result = apply_routing_update(state_.store, range, entries);
+    ++state_.counters.updates[static_cast<std::size_t>(result.outcome)];
+    if (result.refusal) {
+        return result.refusal;
+    }
+    state_.counters.deltas_applied += range.is_part ? 0 : 1;
+    return settle(result, range, static_cast<std::uint32_t>(range.fingerprint), now_ms);
 }
 
 void Session::take(const RangeCommit& message, std::uint64_t now_ms) {
@@ -120,6 +160,8 @@ void Session::take(const RangeCommit& message, std::uint64_t now_ms) {
         fail(pull, *why, false);
         return;
     }
+    ask_for_loads(*pull);
+    state_.catch_up.note_progress(pull->router);
     state_.behind.erase(number(pull->router));
     state_.pulling.erase(number(pull->router));
     pulls_.erase(find_pull(message.id));
@@ -134,13 +176,7 @@ std::optional<Refusal> Session::commit(Pulling& pull,
                       .floor = commit.floor,
                       .fingerprint = commit.fingerprint};
     if (pull.staging == kNoKeyspace) {
-        const UpdateResult result = apply_routing_update(state_.store, range, pull.entries);
-        ++state_.counters.updates[static_cast<std::size_t>(result.outcome)];
-        state_.counters.deltas_applied += result.refusal ? 0 : 1;
-        if (result.refusal) {
-            return result.refusal;  // the next digest shows what to pull
-        }
-        return settle(result, range, static_cast<std::uint32_t>(range.fingerprint), now_ms);
+        return apply_delta(range, pull.entries, now_ms);
     }
     if (state_.store.staged_fingerprint(pull.staging) != commit.fingerprint) {
         ++state_.counters.fingerprint_mismatches;
@@ -172,7 +208,10 @@ std::optional<Refusal> Session::settle(const UpdateResult& result,
                                        std::uint64_t now_ms) {
     const RouterId self = state_.store.self();
     if (result.refusal) {
-        if (*result.refusal == Refusal::gap || *result.refusal == Refusal::not_from_start) {
+        state_.catch_up.hear(range.router, range.to, now_ms);
+        if (is_lack_of_room(*result.refusal)) {
+            state_.catch_up.note_refusal(range.router, 0, now_ms);
+        } else if (*result.refusal == Refusal::gap || *result.refusal == Refusal::not_from_start) {
             pull(range.router, range.to.generation, now_ms, false);
         } else if (*result.refusal == Refusal::not_newer && result.mismatch &&
                    range.to < result.mismatch->at) {
@@ -213,12 +252,17 @@ void Session::take(const Push& push, std::uint64_t now_ms) {
     }
     const Range range{
         .router = peer_, .from = push.from, .to = {held->at.generation, push.to}, .floor = 0};
-    const UpdateResult result = apply_routing_update(state_.store, range, push.entries);
+    // A push may be older than the parts of a long delta that came from a third router.
+    const UpdateResult result =
+        state_.store.keyspace(peer_)->applied_to != 0
+            ? UpdateResult{.outcome = UpdateOutcome::rejected, .refusal = Refusal::gap}
+            : apply_routing_update(state_.store, range, push.entries);
     ++state_.counters.updates[static_cast<std::size_t>(result.outcome)];
     if (const auto why = settle(result, range, push.fingerprint, now_ms)) {
         state_.refuse(*why);
     } else {
         ++state_.counters.pushes_applied;
+        state_.catch_up.note_progress(peer_);
     }
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Sends ranges that the peer pulls, and pushes our own changes.
 #include <algorithm>
+#include <utility>
 
 #include "gossip/claims/session.h"
 
@@ -18,7 +19,7 @@ void Session::take(const Pull& pull, std::uint64_t now_ms) {
     const auto held = state_.store.row(pull.router);
     std::optional<Refusal> why;
     std::uint64_t from = pull.from;
-    if (!held) {
+    if (!held || state_.store.keyspace(pull.router)->applied_to != 0) {
         why = Refusal::unknown_keyspace;
     } else if (streams_.size() >= state_.options.streams_max) {
         why = Refusal::too_many_ranges;
@@ -38,7 +39,7 @@ void Session::take(const Pull& pull, std::uint64_t now_ms) {
     if (from < held->floor) {
         from = 0;  // withdrawn records since `from` were forgotten, so send a snapshot
     }
-    if (held->at.version - from > state_.options.delta_entries_max) {
+    if (!takes_long_deltas_ && held->at.version - from > state_.options.delta_entries_max) {
         from = 0;
     }
     ++state_.counters.streams;
@@ -53,6 +54,9 @@ void Session::take(const RangeAbort& abort, std::uint64_t now_ms) {
     if (abort.by_sender) {
         take_abort(abort, now_ms);
         return;
+    }
+    if (abort.why == Refusal::range_too_large && std::exchange(takes_long_deltas_, false)) {
+        send_root();  // the peer pulls again, and gets a snapshot
     }
     for (std::size_t place = 0; place < streams_.size(); ++place) {
         if (streams_[place].id == abort.id) {
@@ -88,8 +92,12 @@ void Session::pump(std::uint64_t now_ms) {
         } else {
             ++turn_;
         }
+        if (out_.size() == before) {
+            break;  // the reader still seeks its start, and continues in the next call
+        }
         allowance_ -= static_cast<std::int64_t>(out_.size() - before);
     }
+    resend_some_loads(now_ms);
 }
 
 // True: the stream has ended, completely or by an abort.

@@ -141,6 +141,9 @@ class Scene {
         options.store.limits.sets.sets_max = 8;
         options.store.limits.provisional_max = 4;
         options.store.limits.graves_max = 2;
+        options.store.limits.withdrawn_spare_max = 4;
+        options.store.limits.unread_withdrawals_max = 2;
+        options.delta_entries_max = 3;
         options.own.moves.agents_max = 2;
         options.own.withdrawn_max = 3;
         options.chunk_entries = 2;
@@ -226,6 +229,22 @@ class Scene {
         return made;
     }
 
+    Message question(std::uint8_t which) {
+        if (which < 64) {
+            return RowsAsk{};
+        }
+        if (which < 96) {
+            return Echo{which < 80};
+        }
+        if (which < 128) {
+            return which < 112 ? Message(LoadsAsk{}) : Message(OutageReport{which});
+        }
+        if (which < 192) {
+            return Discover{key_};
+        }
+        return Providers{key_, generation(), entries(in_.below(8))};
+    }
+
     Message message() {
         const std::uint8_t which = in_.byte();
         switch (which % 16) {
@@ -276,13 +295,7 @@ class Scene {
             case 13:
                 return VersionMismatch{row()};
             case 14:
-                if (which < 128) {
-                    return RowsAsk{};
-                }
-                if (which < 192) {
-                    return Discover{key_};
-                }
-                return Providers{key_, generation(), entries(in_.below(8))};
+                return question(which);
             default: {
                 const std::uint8_t what = in_.byte();
                 const Position at = what % 2 == 0 ? position() : held_position();

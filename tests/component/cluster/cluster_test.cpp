@@ -227,12 +227,10 @@ TEST(cluster, a_router_that_is_killed_is_seen_to_fail_and_its_claims_hold_no_mor
     EXPECT_FALSE(one.routes().store().best(numbered_id(1)));
     EXPECT_FALSE(two.routes().store().best(numbered_id(1)));
     EXPECT_EQ(one.membership().member("three")->status, MemberStatus::failed);
-    // And nobody who comes later believes them, though the others still have them.
+    // A router that comes later does not copy them, though the others still have them.
     Cluster& four = group.start("four");
-    EXPECT_TRUE(group.until([&] {
-        return router(four, one) && router(four, one)->connected &&
-               four.routes().store().keyspace(gone) != nullptr;
-    }));
+    EXPECT_TRUE(group.until([&] { return four.routes().has_leftovers_at_peers(gone); }));
+    EXPECT_EQ(four.routes().store().keyspace(gone), nullptr);
     EXPECT_FALSE(four.routes().store().best(numbered_id(1)));
 }
 

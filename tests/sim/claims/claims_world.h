@@ -88,6 +88,8 @@ class ClaimsWorld {
     void start(Router& router, bool with_disk);
     void crash(Router& router);
     void forget(unsigned at);
+    void drop_claims(Router& router);
+    void set_load(Router& router, unsigned agent);
     void duplicate();
 
     [[nodiscard]] std::uint64_t clock(const Router& router) const {

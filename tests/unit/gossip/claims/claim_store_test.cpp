@@ -323,7 +323,7 @@ TEST(claim_store, reading_follows_what_changes_meanwhile) {
     scene.store.close_reader(reader);
 }
 
-TEST(claim_store, reading_breaks_off_when_the_floor_passes_it) {
+TEST(claim_store, reading_breaks_off_when_it_has_no_room_for_a_forgotten_withdrawal) {
     ClaimScene scene;
     scene.store.write(claim_entry(1, 0), 0);
     scene.store.write(claim_entry(2, 0), 0);
@@ -333,6 +333,7 @@ TEST(claim_store, reading_breaks_off_when_the_floor_passes_it) {
         static_cast<void>(scene.store.read(reader, 1, entries));
         scene.store.write(gone_entry(2, 0), 10);
         scene.store.collect(11, 100, 100);
+        scene.store.work(100, 11);
         EXPECT_EQ(scene.store.read(reader, 10, entries), ReadOutcome::broken) << from;
         scene.store.close_reader(reader);
     }
