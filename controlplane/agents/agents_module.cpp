@@ -119,7 +119,7 @@ AgentsModule::AgentsModule(const Parts& parts)
                     parts.router_table,
                     parts.access,
                     parts.spare_threads,
-                    parts.config.capabilities),
+                    parts.config),
       patterns_(parts.builder, rib_.names(), capabilities_.index(), parts.config.capabilities),
       registrar_(rib_, capabilities_, patterns_, RegistrarOptions{}) {
     capabilities_.match_by(patterns_);

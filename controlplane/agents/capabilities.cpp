@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "controlplane/agents/patterns.h"
+#include "controlplane/config/memory_plan.h"
 #include "routing/capability/capability_name.h"
 #include "routing/capability/possible_choices.h"
 
@@ -16,11 +17,12 @@ namespace {
 
 // One set for each name, pattern and combination of patterns that a name matches, and some that
 // wait for the end of their grace period.
-std::uint32_t set_count(const CapabilitiesConfig& config) noexcept {
+std::uint32_t set_count(const Config& all) noexcept {
     constexpr std::uint32_t kSlackMin = 64;
-    const std::uint32_t live =
-        config.names_max + config.patterns_max +
-        (config.patterns_max == 0 ? 0 : config.name_cache + config.names_max);
+    const CapabilitiesConfig& config = all.capabilities;
+    const std::uint32_t names = with_cluster_reserve(all, config.names_max);
+    const std::uint32_t live = names + with_cluster_reserve(all, config.patterns_max) +
+                               (config.patterns_max == 0 ? 0 : config.name_cache + names);
     return live + std::max(kSlackMin, live / 16);
 }
 
@@ -67,16 +69,16 @@ Capabilities::Capabilities(routing::Rib& rib,
                            const RouterTable& router_table,
                            const routing::AccessLog& access,
                            SpareThreads& spare_threads,
-                           const CapabilitiesConfig& config)
+                           const Config& config)
     : rib_(rib),
       fib_(fib),
       router_table_(router_table),
       access_(access),
-      local_first_(config.local_first),
-      publish_ms_(config.publish_ms),
+      local_first_(config.capabilities.local_first),
+      publish_ms_(config.capabilities.publish_ms),
       sets_(qsbr, set_count(config)),
-      selections_(sets_, fib, qsbr, std::size_t{config.selection_cache_mb} << 20),
-      index_(rib.names(), sets_, fib, index_options(config)) {
+      selections_(sets_, fib, qsbr, std::size_t{config.capabilities.selection_cache_mb} << 20),
+      index_(rib.names(), sets_, fib, index_options(config.capabilities)) {
     index_.merge_by(merges_on(spare_threads));
 }
 
@@ -335,6 +337,11 @@ bool Capabilities::has_lost_router_since(std::uint64_t at_ms) const {
         return router.used &&
                (router.out_since_ms ? *router.out_since_ms >= at_ms : router.leaving);
     });
+}
+
+bool Capabilities::has_lost_provider(std::string_view name, std::uint64_t since_ms) const {
+    return std::max(history_.of_name(routing::capability_id(name)).removed_ms,
+                    history_.of_patterns().removed_ms) > since_ms;
 }
 
 bool Capabilities::has_changed_providers(const Query& query, std::uint64_t now_ms) const {

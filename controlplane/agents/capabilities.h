@@ -42,7 +42,7 @@ class Capabilities final : public Directory, public ProvidersHere {
                  const RouterTable& router_table,
                  const routing::AccessLog& access,
                  SpareThreads& spare_threads,
-                 const CapabilitiesConfig& config);
+                 const Config& config);
 
     // Takes changed offers into the index. The Fib must already have their agents. Returns the
     // patterns that gained their first or lost their last provider. Their numbers stay valid until
@@ -113,6 +113,9 @@ class Capabilities final : public Directory, public ProvidersHere {
 
     [[nodiscard]] std::vector<routing::AgentId> providers_here(const routing::AgentId& key,
                                                                std::size_t count) const override;
+
+    // Whether the name, or any pattern, may have lost a provider since this time.
+    [[nodiscard]] bool has_lost_provider(std::string_view name, std::uint64_t since_ms) const;
 
     [[nodiscard]] const FormerProviders& former_providers() const noexcept { return formers_; }
 

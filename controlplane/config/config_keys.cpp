@@ -288,22 +288,22 @@ constexpr KeyRow kGeneralKeys[] = {
         {.name = "names_max",
          .min = 1,
          .max = 16'000'000,
-         .help = "Maximum number of distinct capability names. The last 25% is reserved for local "
-                 "agents. The default scales up to 10% of agents_max."}),
+         .help = "Maximum number of distinct capability names in the cluster. Local agents always "
+                 "have 25% of this number. The default scales up to 10% of agents_max."}),
     field<&CapabilitiesConfig::providers_max>(
         {.name = "providers_max",
          .min = 1,
          .max = 1'000'000'000,
          .reloadable = true,
-         .help =
-             "Maximum total number of capabilities and patterns offered by all agents. The last "
-             "25% is reserved for local agents. The default scales up to 5 times agents_max."}),
+         .help = "Maximum total number of capabilities and patterns offered by all agents. Local "
+                 "agents always have 25% of this number. The default scales up to 5 times "
+                 "agents_max."}),
     field<&CapabilitiesConfig::patterns_max>(
         {.name = "patterns_max",
          .min = 0,
          .max = 100'000,
-         .help = "Maximum number of distinct capability patterns. The last 25% is reserved for "
-                 "local agents. 0: patterns are disabled."}),
+         .help = "Maximum number of distinct capability patterns in the cluster. Local agents "
+                 "always have 25% of this number. 0: patterns are disabled."}),
     field<&CapabilitiesConfig::name_cache>(
         {.name = "name_cache",
          .min = 64,

@@ -20,6 +20,7 @@
 #include "gossip/claims/claim_store.h"
 #include "gossip/claims/keyspace.h"
 #include "routing/access/ways_back.h"
+#include "routing/base/shared_table.h"
 #include "routing/capability/flow_cache.h"
 #include "routing/lookup/fib.h"
 #include "routing/lookup/negative_cache.h"
@@ -277,12 +278,18 @@ std::uint32_t eal_megabytes(const Config& config, const MemoryPlan& plan) {
     return config.eal.memory_mb != 0 ? config.eal.memory_mb : plan.total_mb();
 }
 
+std::uint32_t with_cluster_reserve(const Config& config, std::uint32_t offers_max) noexcept {
+    return static_cast<std::uint32_t>(
+        config.cluster.address ? routing::with_offer_reserve(offers_max) : offers_max);
+}
+
 std::uint32_t fib_capacity(const Config& config) noexcept {
     const CapabilitiesConfig& capabilities = config.capabilities;
     const std::uint64_t matched =
         capabilities.patterns_max == 0 ? 0 : 2 * std::uint64_t{capabilities.name_cache};
     return static_cast<std::uint32_t>(std::min<std::uint64_t>(
-        config.agents.agents_max + capabilities.names_max + matched, routing::Fib::kCapacityMax));
+        config.agents.agents_max + with_cluster_reserve(config, capabilities.names_max) + matched,
+        routing::Fib::kCapacityMax));
 }
 
 MemoryPlan plan_memory(const Config& config) {

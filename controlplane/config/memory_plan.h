@@ -77,6 +77,9 @@ struct MemoryPlan {
     [[nodiscard]] std::string to_text() const;
 };
 
+// The names or patterns that the tables must hold if their configured maximum is `offers_max`.
+[[nodiscard]] std::uint32_t with_cluster_reserve(const Config& config,
+                                                 std::uint32_t offers_max) noexcept;
 // Entries of the Fib: agents and routes, names of capabilities, and names that patterns match.
 [[nodiscard]] std::uint32_t fib_capacity(const Config& config) noexcept;
 [[nodiscard]] MemoryPlan plan_memory(const Config& config);

@@ -30,7 +30,7 @@ using LimitRows = std::vector<LimitRow>;
 constexpr LimitKind remote_offers_kind(std::string_view name, const TableKind& table) {
     return {.name = name,
             .key = table.key,
-            .note = "75% of the configured value. Local agents count towards it.",
+            .note = "Local agents count towards it. Each router and tenant keeps its fair share.",
             .effect =
                 "further agents of other routers are reached by their id only; show gossip counts "
                 "them as without_offers",
@@ -139,7 +139,9 @@ constexpr LimitKind kBytesOfCapabilityListsLimit{.name = "bytes of capability li
 constexpr LimitKind kWithdrawnClaimsLimit{
     .name = "withdrawn claims",
     .key = kClaimsKind.key,
-    .note = "This router keeps claims_max / (2 * routers_max) of its own, at most 65536.",
+    .note =
+        "Each router keeps its share of a quarter of the unused entries: at least "
+        "claims_max / (2 * routers_max), and at most 65536.",
     .effect = "the oldest is evicted; a router that has missed it reads all claims again",
     .logged = false};
 constexpr LimitKind kProvisionalClaimsLimit{
@@ -280,11 +282,6 @@ void add_request_limits(const Modules& modules, LimitRows& rows) {
     rows.push_back({.kind = kTracesLimit, .used = modules.find<TraceModule>()->tracing().own()});
 }
 
-// The agents of other routers get a place while the last quarter of the table is free.
-LimitRow remote_offers_row(const LimitKind& kind, std::uint64_t held, std::uint64_t most) {
-    return {.kind = kind, .used = held, .capacity = routing::Sharing{}.elsewhere(most).places};
-}
-
 void add_cluster_limits(const Config& config, const Modules& modules, LimitRows& rows) {
     ClusterSource& source = modules.find<ClusterModule>()->commands().source();
     const ClusterCounters sockets = source.sockets();
@@ -309,16 +306,20 @@ void add_cluster_limits(const Config& config, const Modules& modules, LimitRows&
     const gossip::claims::Keyspace& own = *store.keyspace(store.self());
     rows.push_back({.kind = kWithdrawnClaimsLimit,
                     .used = own.gone,
-                    .capacity = plane_options(config.cluster).own.withdrawn_max});
+                    .capacity = std::max<std::uint64_t>(
+                        plane_options(config.cluster).own.withdrawn_max, store.withdrawn_share())});
     rows.push_back({.kind = kProvisionalClaimsLimit,
                     .used = store.provisional(),
                     .capacity = limits.provisional_max});
-    rows.push_back(
-        remote_offers_row(kProvidersForOtherRoutersLimit, rib.offers_held(), offers.providers_max));
-    rows.push_back(remote_offers_row(
-        kCapabilityNamesForOtherRoutersLimit, rib.names_held(), offers.names_max));
-    rows.push_back(
-        remote_offers_row(kPatternsForOtherRoutersLimit, rib.patterns_held(), offers.patterns_max));
+    rows.push_back({.kind = kProvidersForOtherRoutersLimit,
+                    .used = rib.offers_held(),
+                    .capacity = offers.providers_max});
+    rows.push_back({.kind = kCapabilityNamesForOtherRoutersLimit,
+                    .used = rib.names_held(),
+                    .capacity = offers.names_max});
+    rows.push_back({.kind = kPatternsForOtherRoutersLimit,
+                    .used = rib.patterns_held(),
+                    .capacity = offers.patterns_max});
 }
 
 }  // namespace

@@ -82,6 +82,12 @@ class FairShares {
     // The places to which each user is entitled.
     [[nodiscard]] std::uint64_t part() const noexcept { return part_; }
 
+    // What the users together have not taken of their parts.
+    [[nodiscard]] std::uint64_t unused_parts() const noexcept {
+        const std::uint64_t parts = part_ * (others_ + 1);
+        return parts - std::min(parts, in_parts_);
+    }
+
     [[nodiscard]] std::uint64_t places() const noexcept { return places_; }
 
   private:

@@ -2,9 +2,10 @@
 // SharedTable: counts the places of a table that agents here share with those at other routers, and
 // decides who may take more. Pure.
 //
-// The last quarter is for agents here. Within that, the edge ports share the table fairly with each
-// other and with the other routers together; and the other routers among themselves. The tenants
-// share the room of each port.
+// Agents of other routers may use all places. Agents here can still take a quarter of that number,
+// and each router and tenant its part, so a table in a cluster may hold a third more than its
+// places. The edge ports share the table fairly with each other and with the other routers
+// together. The tenants share the room of each port.
 #pragma once
 
 #include <algorithm>
@@ -35,9 +36,14 @@ struct TableUser {
     }
 };
 
-// A quarter of the names, patterns and providers is reserved for local agents and static routes.
-// Claims are accepted only below that, so that they cannot prevent registrations at this router.
+// Local agents and static routes always have a quarter of the names, patterns and providers, so
+// that claims cannot prevent registrations at this router.
 inline constexpr unsigned kOfferPartOfOwn = 4;
+
+// The entries that a table with this many places can hold in a cluster.
+[[nodiscard]] constexpr std::uint64_t with_offer_reserve(std::uint64_t places) noexcept {
+    return places + (places + 2) / 3;
+}
 
 // Who shares the tables of a router.
 struct Sharing {
@@ -51,6 +57,7 @@ struct Sharing {
         return {places, ports + (with_cluster ? 1U : 0U), reserve_percent};
     }
 
+    // What the other routers share without using the quarter of the agents here.
     [[nodiscard]] ShareLimits elsewhere(std::uint64_t places) const noexcept {
         return {places - places / kOfferPartOfOwn, other_routers, reserve_percent};
     }
@@ -73,12 +80,11 @@ class SharedTable {
     [[nodiscard]] Room room_for(const TableUser& user,
                                 std::uint64_t count,
                                 std::uint64_t of_agent) const noexcept {
-        if (taken_ + count > here_.places()) {
-            return Room::table_full;
+        if (user.kind == TableUser::Kind::router) {
+            return has_room_for_router(user, count) ? Room::enough : Room::table_full;
         }
-        if (user.kind == TableUser::Kind::router) {  // a tenant has its part at whichever router
-            return count <= tenants_.unused_part(user.tenant) ? Room::enough
-                                                              : room_for_router(user.index, count);
+        if (taken_here() + count > places()) {
+            return Room::table_full;
         }
         if (user.kind == TableUser::Kind::none || !user.limited) {
             return Room::enough;
@@ -128,18 +134,31 @@ class SharedTable {
 
     // The places that agents behind this port may still take.
     [[nodiscard]] std::uint64_t room_for_port(std::uint16_t port) const noexcept {
-        return here_.room_for(place_of(TableUser::port(port)), taken_);
+        return here_.room_for(place_of(TableUser::port(port)), taken_here());
     }
 
   private:
-    // Below the last quarter the other routers share what is free. Above it, each has an equal part
-    // of the places that agents here must leave to them.
-    [[nodiscard]] Room room_for_router(std::uint16_t router, std::uint64_t count) const noexcept {
-        if (taken_ + count <= elsewhere_.places()) {
-            return elsewhere_.may_add(router, count, taken_) ? Room::enough : Room::share_used;
+    // The taken places as agents here see them. Other routers count for three quarters at most, and
+    // never take the unused part of a port or a tenant.
+    [[nodiscard]] std::uint64_t taken_here() const noexcept {
+        const std::uint64_t remote = here_.taken_by(place_of(TableUser::router(0)));
+        const std::uint64_t promised = taken_ + here_.unused_parts() + tenants_.unused_parts();
+        const std::uint64_t excess = std::max(remote - std::min(remote, elsewhere_.places()),
+                                              promised - std::min(promised, places()));
+        return taken_ - std::min({excess, remote, with_offer_reserve(places()) - places()});
+    }
+
+    // In a full table, a router and a tenant can still take their parts.
+    [[nodiscard]] bool has_room_for_router(const TableUser& user,
+                                           std::uint64_t count) const noexcept {
+        if (taken_ + count <= places()) {
+            return true;
         }
-        const std::uint64_t part = here_.part() / std::max(other_routers_, 1U);
-        return elsewhere_.taken_by(router) + count <= part ? Room::enough : Room::table_full;
+        const std::uint64_t part =
+            std::max(elsewhere_.part(), here_.part() / std::max(other_routers_, 1U));
+        return taken_ + count <= with_offer_reserve(places()) &&
+               (count <= tenants_.unused_part(user.tenant) ||
+                elsewhere_.taken_by(user.index) + count <= part);
     }
 
     // The other routers are one user beside the ports.

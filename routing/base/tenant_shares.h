@@ -65,6 +65,8 @@ class TenantShares {
         return tenant < accounts_.size() ? unused_of(accounts_[tenant]) : 0;
     }
 
+    [[nodiscard]] std::uint64_t unused_parts() const noexcept { return unused_; }
+
     [[nodiscard]] std::uint64_t taken_by(std::uint16_t tenant) const noexcept {
         return tenant < accounts_.size() ? accounts_[tenant].taken : 0;
     }

@@ -230,7 +230,9 @@ TEST(memory_plan, claims_of_the_cluster_are_what_their_table_takes) {
     config.cluster.address = routing::IpAddress::from_text("10.9.0.1");
     config.cluster.claims_max = 300'000;
     const MemoryPlan plan = plan_memory(config);
-    EXPECT_EQ(plan.heap, alone + plan.claims + plan.capability_lists);
+    const std::uint64_t for_more_names = plan.heap - (alone + plan.claims + plan.capability_lists);
+    EXPECT_GT(for_more_names, 0U);
+    EXPECT_LT(for_more_names, plan.heap / 100);
     EXPECT_EQ(plan.capability_lists, config.agents.agents_max * kCapabilityListBytes);
     // As many as a store may hold, with the copies it makes of other routers' claims.
     gossip::claims::StoreOptions options;

@@ -238,7 +238,7 @@ TEST_F(fib_writer, a_claim_that_is_not_shown_holds_no_names) {
     EXPECT_EQ(rib.names().count(), 0U) << "nobody would free them";
 }
 
-TEST_F(fib_writer, claims_leave_a_quarter_of_what_can_be_offered_to_agents_here) {
+TEST_F(fib_writer, claims_may_fill_the_tables_and_agents_here_still_have_a_quarter) {
     const auto fits = [this](std::uint64_t key, std::vector<Offer> wanted, std::size_t before = 0) {
         auto held = rib.claimed_offers(key, wanted, before);
         if (held) {
@@ -249,10 +249,12 @@ TEST_F(fib_writer, claims_leave_a_quarter_of_what_can_be_offered_to_agents_here)
         return held.has_value();
     };
     EXPECT_TRUE(fits(1, {{.text = "a"}, {.text = "b"}, {.text = "c"}}));
-    EXPECT_FALSE(fits(2, {{.text = "d"}})) << "a fourth name of four";
     EXPECT_TRUE(fits(1, {{.text = "a"}, {.text = "b"}, {.text = "c"}}));
     EXPECT_EQ(kept[0].begin(), kept[1].begin()) << "shared";
-    EXPECT_FALSE(fits(1, {{.text = "a"}, {.text = "b"}, {.text = "c"}})) << "a ninth provider";
+    EXPECT_TRUE(fits(2, {{.text = "x"}})) << "a fourth name of four";
+    EXPECT_FALSE(fits(3, {{.text = "y"}})) << "a fifth name";
+    EXPECT_TRUE(fits(2, {{.text = "x"}})) << "an eighth provider";
+    EXPECT_FALSE(fits(2, {{.text = "x"}})) << "a ninth provider";
     EXPECT_TRUE(fits(1, {{.text = "a"}, {.text = "b"}, {.text = "c"}}, 3)) << "as many as before";
     auto here = registered_agent(1);
     here.offers = {{.text = "d"}, {.text = "a"}};

@@ -157,9 +157,12 @@ TEST_F(rib_shares, capabilities_of_a_router_leave_room_for_those_of_another) {
     };
     while (claim(0)) {
     }
-    EXPECT_EQ(held.size(), 65U) << "of 75 for other routers, 5 are for each";
-    EXPECT_TRUE(claim(2));
-    EXPECT_TRUE(enrol(0, {{.text = "here"}}));
+    EXPECT_EQ(held.size(), 100U) << "the agents of one router may have all names";
+    while (claim(2)) {
+    }
+    EXPECT_EQ(held.size(), 105U) << "each router still has its part";
+    EXPECT_EQ(flood(0, OfferKind::name, 1), 25U) << "and so have the agents here";
+    EXPECT_LE(rib.names_held(), with_offer_reserve(100));
 }
 
 TEST_F(rib_shares, capabilities_here_leave_room_for_those_of_other_routers) {
@@ -179,8 +182,8 @@ TEST_F(rib_shares, capabilities_here_leave_room_for_those_of_other_routers) {
             rib.count_claimed_offers(router, 1, true);
         }
     };
-    EXPECT_EQ(claims(0), 5U);
-    EXPECT_EQ(claims(1), 5U);
+    EXPECT_EQ(claims(0), 10U) << "all that is left of 100";
+    EXPECT_EQ(claims(1), 7U) << "its part";
 }
 
 TEST_F(rib_shares, a_tenant_leaves_places_for_another_one_and_for_the_other_port) {
