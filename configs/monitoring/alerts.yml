@@ -44,6 +44,15 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is low on memory"
           description: New agents are refused. See posthastectl show memory.
+      - alert: PosthasteLacksRoutes
+        expr: >-
+          posthaste_health_findings{
+          code=~"routes_behind|routes_left_out|capabilities_left_out|claims_refused"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} lacks routes of other routers: {{ $labels.code }}"
+          description: Some agents are unreachable, and publishers fail. Run posthastectl check.
       - alert: PosthasteRestarts
         expr: resets(posthaste_uptime_seconds[30m]) > 2
         for: 0m
@@ -117,6 +126,7 @@ groups:
         expr: >-
           posthaste_health_findings{severity="warning",
           code!="bond_member_down",
+          code!~"routes_behind|routes_left_out|capabilities_left_out|claims_refused",
           code!~"table_fills|overloaded|frames_missed|member_failed|reload_refused|config_invalid"}
           > 0
         for: 5m

@@ -82,6 +82,12 @@ class AgentsModule final : public Module {
 
     [[nodiscard]] Capabilities& capabilities() noexcept { return capabilities_; }
 
+    // Whether workers see all changes of offers up to this time, with their patterns compiled.
+    [[nodiscard]] bool has_published(std::uint64_t until_ms) const noexcept {
+        return capabilities_.index().has_published_all(until_ms) &&
+               patterns_.directory().table().waiting() == 0;
+    }
+
     [[nodiscard]] const ForeignOffers& foreign_offers() const noexcept { return foreign_offers_; }
 
     [[nodiscard]] Patterns& patterns() noexcept { return patterns_; }

@@ -535,6 +535,11 @@ Registrar::Served Registrar::answer_query(const ControlRequest& request, std::ui
     if (!query) {
         return tl::unexpected(Refusal{ErrorCode::malformed, query.error()});
     }
+    // Any list lets a flush succeed. Without one, the publisher retries, and fails after 10 s.
+    if (query->subscribers_after && knows_subscribers_ &&
+        !knows_subscribers_(query->name, now_ms)) {
+        return tl::unexpected(Refusal{ErrorCode::overloaded, "this router lacks routes"});
+    }
     query->asker = request.header.source;
     query->tenant = asker->registration.credentials.tenant;
     query->asker_here_ms = now_ms - std::min(now_ms, asker->registered_at_ms);

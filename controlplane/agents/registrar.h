@@ -147,6 +147,11 @@ class Registrar {
     // Default: a query for a tenant is malformed.
     void ask_tenants(TenantOf tenant_of) { tenant_of_ = std::move(tenant_of); }
 
+    // `knows` tells whether the tables have all subscribers of a name. Default: they have.
+    void ask_coverage(std::function<bool(std::string_view name, std::uint64_t now_ms)> knows) {
+        knows_subscribers_ = std::move(knows);
+    }
+
     void set_options(const RegistrarOptions& options);
 
     // Sets the admission check for new agents, which must outlive the registrar. Default: all
@@ -209,6 +214,7 @@ class Registrar {
     PatternValidator& patterns_;
     NoCluster alone_;
     ClusterAdmission* admission_ = &alone_;
+    std::function<bool(std::string_view, std::uint64_t)> knows_subscribers_;
     Authenticator* authenticator_ = nullptr;
     routing::SharedRate requests_;
     routing::ShareLimits request_limits_;

@@ -232,6 +232,10 @@ std::vector<RouterMember> Cluster::routers() const {
     return routers;
 }
 
+const std::set<std::string>& Cluster::left_out_routers() const noexcept {
+    return transport_->routers.left_out();
+}
+
 gossip::claims::RouterId Cluster::self() const noexcept {
     return transport_->self;
 }

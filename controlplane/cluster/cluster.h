@@ -11,8 +11,10 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
+#include <string_view>
 #include <tl/expected.hpp>
 #include <utility>
 #include <vector>
@@ -51,6 +53,10 @@ struct ClusterCounters {
     std::uint64_t turn_us_max = 0;
     std::size_t fabric_links = 0;  // open now
 };
+
+// The text of `not_joined` while a router has met others, but has read none of their claims.
+inline constexpr std::string_view kAwaitsRoutesText =
+    "it knows other routers, but has not received their routes; see their logs";
 
 // Each is a sentence for the operator; empty: there is no such trouble.
 struct ClusterTroubles {
@@ -112,6 +118,8 @@ class Cluster {
     [[nodiscard]] std::vector<RouterMember> routers() const;
     // Valid until the next turn(); null: there is no such router.
     [[nodiscard]] const RouterMember* router(gossip::claims::RouterId id) const;
+    // See Routers::left_out().
+    [[nodiscard]] const std::set<std::string>& left_out_routers() const noexcept;
     [[nodiscard]] gossip::claims::RouterId self() const noexcept;
     // Whether the configuration has a seed other than this router.
     [[nodiscard]] bool has_seeds() const noexcept;

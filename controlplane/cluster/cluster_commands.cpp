@@ -177,8 +177,12 @@ Outcome ClusterCommands::leave() {
 
 Outcome ClusterCommands::force_leave(const std::string& member, bool prune) {
     const auto members = source_.members();
-    if (std::ranges::find(members, member, &gossip::membership::MemberView::name) ==
-        members.end()) {
+    // A router that has started since the member stopped never knew it.
+    const bool is_known_to_peers =
+        prune && source_.routes().has_leftovers_at_peers(router_id_of(source_.name(), member));
+    if (!is_known_to_peers &&
+        std::ranges::find(members, member, &gossip::membership::MemberView::name) ==
+            members.end()) {
         return refuse(code::not_found, "no member " + member);
     }
     if (const auto done = source_.force_leave(member, prune); !done) {

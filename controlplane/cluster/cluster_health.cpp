@@ -28,21 +28,34 @@ constexpr FindingKind kNoRouteSession{
     Severity::warning,
     Fails::check_only,
     "A live peer has had no route exchange session with this router for 3 s."};
-constexpr FindingKind kClaimsRefused{"claims_refused",
-                                     Severity::warning,
-                                     Fails::check_only,
-                                     "Claims from other routers were rejected for lack of capacity "
-                                     "within the last ten intervals of [cluster] digest_ms."};
+constexpr FindingKind kClaimsRefused{
+    "claims_refused",
+    Severity::warning,
+    Fails::cluster_check,
+    "Claims of a live router are missing, because the table of claims has no room for them."};
 constexpr FindingKind kCapabilitiesLeftOut{
     "capabilities_left_out",
     Severity::warning,
-    Fails::check_only,
-    "Remote agents have exhausted their quota of providers_max, names_max or patterns_max."};
-constexpr FindingKind kNotJoined{"not_joined",
-                                 Severity::warning,
-                                 Fails::readiness,
-                                 "The router has not joined a cluster since startup. A seed starts "
-                                 "serving on its own after 5 s, unless another seed rejects it."};
+    Fails::cluster_check,
+    "Capabilities of remote agents exceed providers_max, names_max, patterns_max or "
+    "capabilities_max."};
+constexpr FindingKind kRoutesLeftOut{
+    "routes_left_out",
+    Severity::warning,
+    Fails::cluster_check,
+    "Agents of live routers have no route here, because agents_max or routers_max is reached."};
+constexpr FindingKind kRoutesBehind{
+    "routes_behind",
+    Severity::warning,
+    Fails::cluster_check,
+    "Route changes of a live router have not reached this router's tables for 5 s."};
+constexpr FindingKind kNotJoined{
+    "not_joined",
+    Severity::warning,
+    Fails::readiness,
+    "The router has not joined a cluster since startup, or is still installing the cluster's "
+    "routes, which it awaits for up to 60 s. A seed starts serving on its own after 5 s, unless "
+    "another seed rejects it."};
 constexpr FindingKind kNameConflict{
     "name_conflict",
     Severity::warning,
@@ -74,7 +87,48 @@ constexpr FindingKind kClusterKinds[] = {kNoFabricRoute,
                                          kClockSkew,
                                          kNoRouteSession,
                                          kClaimsRefused,
-                                         kCapabilitiesLeftOut};
+                                         kCapabilitiesLeftOut,
+                                         kRoutesLeftOut,
+                                         kRoutesBehind};
+
+void judge_coverage(const Json& cluster, HealthFindings& found) {
+    if (cluster.value("refuses_claims", false)) {
+        found.add(kClaimsRefused, std::string(kClaimsRefusedText));
+    }
+    if (const auto left_out = cluster.find("without_offers"); left_out != cluster.end()) {
+        found.add(kCapabilitiesLeftOut,
+                  left_out->at("agents").dump() +
+                      " agents of other routers are not reachable by their capabilities, because "
+                      "they have used their quota of " +
+                      left_out->at("key").get<std::string>() + "; raise that key");
+    }
+    if (cluster.contains("without_routes")) {
+        found.add(kRoutesLeftOut,
+                  cluster.at("without_routes").dump() +
+                      " agents of other routers are unreachable, because the route table is full; "
+                      "raise [agents] agents_max");
+    }
+    if (cluster.contains("left_out_routers")) {
+        found.add(kRoutesLeftOut,
+                  "the agents of " + cluster.at("left_out_routers").dump() +
+                      " routers are unreachable, because the table of routers is full; raise "
+                      "[cluster] routers_max, or use cluster force-leave for failed routers");
+    }
+    if (cluster.contains("behind")) {
+        const Json& behind = cluster.at("behind");
+        found.add(
+            kRoutesBehind,
+            "route changes of router " + behind.at(0).get<std::string>() +
+                (behind.size() > 1 ? " (and " + std::to_string(behind.size() - 1) + " more)" : "") +
+                " have not arrived for 5 s; check that router and the bandwidth of the "
+                "management network, and see show versions");
+    } else if (cluster.contains("uninstalled")) {
+        found.add(
+            kRoutesBehind,
+            "routes of other routers have waited for 5 s to be installed; if this lasts, give "
+            "the control thread a core of its own");
+    }
+}
 
 }  // namespace
 
@@ -126,16 +180,7 @@ void judge_cluster(const Json& snapshot, HealthFindings& found) {
     if (const std::string why = cluster.value("keys_unsaved", ""); !why.empty()) {
         found.add(kKeysUnsaved, why + "; make its directory writable, or edit the file and reload");
     }
-    if (cluster.value("refuses_claims", false)) {
-        found.add(kClaimsRefused, std::string(kClaimsRefusedText));
-    }
-    if (const auto left_out = cluster.find("without_offers"); left_out != cluster.end()) {
-        found.add(kCapabilitiesLeftOut,
-                  left_out->at("agents").dump() +
-                      " agents of other routers are not reachable by their capabilities, because "
-                      "they have used their quota of " +
-                      left_out->at("key").get<std::string>() + "; raise that key");
-    }
+    judge_coverage(cluster, found);
     for (const Json& router : cluster.at("without_session")) {
         found.add(kNoRouteSession,
                   "there is no route connection with router " + router.get<std::string>() +

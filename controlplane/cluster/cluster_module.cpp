@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <utility>
 
@@ -29,9 +30,6 @@ using gossip::membership::KeyAction;
 constexpr std::size_t kClaimsPerCycle = 256;  // takes half a millisecond if all are new routes
 
 constexpr std::size_t kRoutersPerCycle = 32;
-
-// Refused claims are offered again with each digest. Their finding ends after so many digests.
-constexpr std::uint64_t kRefusalDigests = 10;
 
 // A route connection follows a join within this time, also after a first try has failed.
 constexpr std::uint64_t kSessionDueMs = 3'000;
@@ -317,8 +315,23 @@ ClusterModule::ClusterModule(const Parts& parts, std::unique_ptr<Cluster> cluste
                                                                parts.config},
                                           ClusterRoutes::Options{})),
       source_({parts.config, parts.clock, *cluster_, *cluster_routes_}),
-      commands_(source_, parts.events) {
+      commands_(source_, parts.events),
+      coverage_({cluster_->routes(),
+                 *cluster_routes_,
+                 std::bind_front(&AgentsModule::has_published, &parts.agents),
+                 std::bind_front(&Capabilities::has_lost_provider, &parts.agents.capabilities())},
+                parts.clock.now_ms()),
+      gone_routers_(
+          {cluster_->routes(), *cluster_routes_, parts.rib, parts.fib_writer, parts.config}),
+      partitions_(cluster_->routes(), parts.clock.now_ms()) {
     parts.agents.registrar().ask(*cluster_routes_);
+    parts.agents.registrar().ask_coverage([this](std::string_view name, std::uint64_t now_ms) {
+        const bool knows = coverage_.knows_subscribers(name, now_ms);
+        if (knows) {
+            partitions_.note_list(coverage_.overdue(), now_ms);
+        }
+        return knows;
+    });
     parts.agents.on_registered(
         [this](const routing::AgentId& agent) { cluster_routes_->registered(agent); });
     parts.ownership.join(*cluster_routes_);
@@ -368,8 +381,11 @@ bool ClusterModule::poll(Phase phase, std::uint64_t now_ms) {
         case Phase::every_second:
             cluster_->follow_wall_clock(parts_.clock.wall_ahead_ms());
             note_sessions(now_ms);
-            note_refused_claims(now_ms);
-            if (partitions_.update(cluster_->routers(), cluster_->routes())) {
+            if (const bool refuses = cluster_->routes().catch_up().has_refused();
+                !std::exchange(refuses_claims_, refuses) && refuses) {
+                log_warning(kClaimsRefusedText);
+            }
+            if (partitions_.update(cluster_->routers(), now_ms)) {
                 parts_.outage_notices.notify_all();
             }
             parts_.outage_notices.set_all_routers_list_silence(
@@ -412,7 +428,7 @@ void ClusterModule::report(Json& snapshot) {
         }
     }
     const ClusterTroubles troubles = cluster_->troubles(parts_.clock.now_ms());
-    cluster["not_joined"] = troubles.not_joined;
+    report_coverage(cluster, troubles.not_joined);
     cluster["name_conflict"] = troubles.name_conflict;
     cluster["keys_unsaved"] = troubles.keys_unsaved;
     if (troubles.no_live_seed) {
@@ -421,15 +437,39 @@ void ClusterModule::report(Json& snapshot) {
     for (const auto& [router, ahead_ms] : cluster_routes_->future_claims()) {
         cluster["future_claims"].push_back(Json{{"router", router}, {"ahead_s", ahead_ms / 1'000}});
     }
-    cluster["refuses_claims"] = parts_.clock.now_ms() < refuses_until_ms_;
-    if (const std::uint64_t agents = cluster_routes_->counts().without_offers; agents > 0) {
-        cluster["without_offers"] = {{"agents", agents}, {"key", cluster_routes_->offers_limit()}};
-    }
     cluster["without_session"] = Json::array();
     for (const auto& [router, since_ms] : without_session_) {
         if (parts_.clock.now_ms() >= since_ms + kSessionDueMs) {
             cluster["without_session"].push_back(router);
         }
+    }
+}
+
+void ClusterModule::report_coverage(Json& cluster, std::string not_joined) const {
+    if (coverage_.has_started()) {
+        not_joined = not_joined == kAwaitsRoutesText ? "" : not_joined;
+    } else if (not_joined.empty()) {
+        not_joined = "it waits up to 60 s until its tables have the routes of all other routers";
+    }
+    cluster["not_joined"] = std::move(not_joined);
+    cluster["refuses_claims"] = cluster_->routes().catch_up().has_refused();
+    const ClusterRoutesCounts counts = cluster_routes_->counts();
+    if (counts.without_offers > 0) {
+        cluster["without_offers"] = {{"agents", counts.without_offers},
+                                     {"key", cluster_routes_->left_out().limit()}};
+    }
+    if (counts.waiting > 0) {
+        cluster["without_routes"] = counts.waiting;
+    }
+    if (!cluster_->left_out_routers().empty()) {
+        cluster["left_out_routers"] = cluster_->left_out_routers().size();
+    }
+    const std::uint64_t now_ms = parts_.clock.now_ms();
+    for (const gossip::claims::RouterId router : coverage_.lagging(now_ms)) {
+        cluster["behind"].push_back(cluster_routes_->router_name(router));
+    }
+    if (coverage_.is_slow_to_install(now_ms)) {
+        cluster["uninstalled"] = counts.pending;
     }
 }
 
@@ -475,22 +515,6 @@ void ClusterModule::note_sessions(std::uint64_t now_ms) {
     without_session_ = std::move(without);
 }
 
-void ClusterModule::note_refused_claims(std::uint64_t now_ms) {
-    using gossip::claims::Refusal;
-    const auto& refused = cluster_->routes().counters().refused;
-    const std::uint64_t count = refused[static_cast<std::size_t>(Refusal::store_full)] +
-                                refused[static_cast<std::size_t>(Refusal::sets_full)];
-    if (std::exchange(claims_refused_, count) == count) {
-        return;
-    }
-    if (now_ms >= refuses_until_ms_) {
-        log_warning(kClaimsRefusedText);
-    }
-    const std::uint64_t digest_ms =
-        std::max<std::uint64_t>(plane_options(applied_).digest_ms, 1'000);
-    refuses_until_ms_ = now_ms + kRefusalDigests * digest_ms;
-}
-
 void ClusterModule::begin_drain(std::uint64_t now_ms) {
     cluster_->membership().announce_leave(now_ms);
 }
@@ -519,10 +543,51 @@ bool ClusterModule::serve_cluster(std::uint64_t now_ms) {
                                .budget = kClaimsPerCycle,
                                .next_hops_pending = parts_.publisher.is_stale()});
     parts_.publisher.invalidate_if(done.routers_changed);
+    for (const RouterMember& router : routers) {
+        gone_routers_.follow(router, now_ms);
+        partitions_.follow(router, now_ms);
+    }
     for (const gossip::claims::Event& event : events) {
         commands_.note(event);
+        if (event.kind == gossip::claims::EventKind::discovered) {
+            coverage_.take_answer(event);
+        } else if (event.kind == gossip::claims::EventKind::session_up) {
+            partitions_.note_session(event.router, now_ms);
+        }
     }
+    partitions_.take_reports(now_ms);
+    if (const auto dropped = gone_routers_.make_room(now_ms)) {
+        log_notice("removed the claims of router " + cluster_routes_->router_name(dropped->router) +
+                   ", which is out of service, to make room for live agents");
+        coverage_.note_dropped(dropped->out_since_ms);
+    }
+    follow_coverage(now_ms);
     return done.more || routers.size() == kRoutersPerCycle;
+}
+
+RouteCoverage::Join ClusterModule::join_state(std::uint64_t now_ms) const {
+    const std::string obstacle =
+        coverage_.has_started() ? "" : cluster_->troubles(now_ms).not_joined;
+    if (obstacle.empty()) {
+        return RouteCoverage::Join::done;
+    }
+    return obstacle == kAwaitsRoutesText || cluster_->routes().peer_count() > 0
+               ? RouteCoverage::Join::first_claims
+               : RouteCoverage::Join::seeking;
+}
+
+void ClusterModule::follow_coverage(std::uint64_t now_ms) {
+    coverage_.update({.join = join_state(now_ms),
+                      .has_refused_member = !cluster_->left_out_routers().empty(),
+                      .now_ms = now_ms,
+                      .claims_ms = cluster_->claims_ms(now_ms)});
+    Settling& settling = parts_.settling.settling();
+    if (coverage_.is_catching_up() && !coverage_.has_started()) {
+        settling.note_router(now_ms);
+    }
+    for (const gossip::claims::RouterId router : coverage_.awaited()) {
+        settling.note_peer(cluster_routes_->slot_of(router), now_ms);
+    }
 }
 
 // Routes wait while the ForwardingState is stale. So workers know that the router is unsettled
@@ -567,7 +632,7 @@ bool ClusterModule::serve_sockets(std::uint64_t now_ms) {
     }
     watch_table(claims_alarm_,
                 {.name = "table of claims",
-                 .used = cluster_->routes().store().counted(),
+                 .used = cluster_->routes().store().occupied(),
                  .capacity = parts_.config.cluster.claims_max,
                  .kind = kClaimsKind,
                  .advice = "raise claims_max at all routers and restart them one by one"});

@@ -18,8 +18,10 @@
 #include "controlplane/cluster/cluster.h"
 #include "controlplane/cluster/cluster_commands.h"
 #include "controlplane/cluster/cluster_routes.h"
+#include "controlplane/cluster/gone_routers.h"
 #include "controlplane/cluster/live_cluster.h"
 #include "controlplane/cluster/partition_watch.h"
+#include "controlplane/cluster/route_coverage.h"
 #include "controlplane/command/event_log.h"
 #include "controlplane/core/control_clock.h"
 #include "controlplane/core/module.h"
@@ -97,7 +99,9 @@ class ClusterModule final : public Module {
     [[nodiscard]] bool is_failing(const RouterMember& router) const;
     void share_keys();
     void watch_address();
-    void note_refused_claims(std::uint64_t now_ms);
+    void follow_coverage(std::uint64_t now_ms);
+    [[nodiscard]] RouteCoverage::Join join_state(std::uint64_t now_ms) const;
+    void report_coverage(Json& cluster, std::string not_joined) const;
 
     Parts parts_;
     ClusterConfig applied_;  // the settings that cluster_ has
@@ -107,11 +111,12 @@ class ClusterModule final : public Module {
     LiveCluster source_;
     ClusterCommands commands_;
     TableAlarm claims_alarm_;
+    RouteCoverage coverage_;
+    GoneRouters gone_routers_;
     PartitionWatch partitions_;
     std::optional<routing::IpAddress> new_address_;
     bool reads_addresses_ = false;
-    std::uint64_t claims_refused_ = 0;  // updates of other routers that had no room, as seen last
-    std::uint64_t refuses_until_ms_ = 0;
+    bool refuses_claims_ = false;       // as seen last
     std::uint64_t snapshots_ = 0;       // of other routers' claims, as seen last
     std::set<std::uint16_t> switched_;  // slots whose sessions have changed networks since then
     // Living routers that have no route connection with this one, and since when.

@@ -23,6 +23,7 @@
 #include "controlplane/agents/providers_here.h"
 #include "controlplane/cluster/agent_loads.h"
 #include "controlplane/cluster/cluster_departures.h"
+#include "controlplane/cluster/left_out_offers.h"
 #include "controlplane/cluster/load_exchange.h"
 #include "controlplane/cluster/route_questions.h"
 #include "controlplane/cluster/router_member.h"
@@ -151,8 +152,7 @@ class ClusterRoutes final : public ClusterAdmission,
 
     [[nodiscard]] ClusterRoutesCounts counts() const;
 
-    // The config key whose limit has last kept out the capabilities of a remote agent.
-    [[nodiscard]] std::string_view offers_limit() const noexcept { return offers_limit_; }
+    [[nodiscard]] const LeftOutOffers& left_out() const noexcept { return left_out_; }
 
     // By router name: how far its distrusted claims are ahead of this router's clock, in ms.
     [[nodiscard]] std::map<std::string, std::uint64_t> future_claims() const;
@@ -214,7 +214,6 @@ class ClusterRoutes final : public ClusterAdmission,
     [[nodiscard]] routing::Reach reach_of(gossip::claims::RouterId router) const;
     [[nodiscard]] bool will_leave(gossip::claims::RouterId router) const;
     [[nodiscard]] const std::vector<routing::Offer>& texts_of(std::uint32_t set);
-    void note_left_out(const routing::RibError& why, gossip::claims::RouterId router);
 
     // cluster_routes_asked.cpp
     void tell_misrouted(std::span<const dataplane::Misrouted> frames);
@@ -238,6 +237,7 @@ class ClusterRoutes final : public ClusterAdmission,
                         options_.load_ms,
                         options_.loads_per_turn};
     ClusterDepartures departures_{{parts_.plane, parts_.fib, parts_.router_table, *this}};
+    LeftOutOffers left_out_{parts_.plane.store()};
 
     std::unordered_map<std::uint64_t, Peer> peers_;                    // by router id
     std::vector<std::optional<gossip::claims::RouterId>> routers_at_;  // by slot
@@ -260,8 +260,6 @@ class ClusterRoutes final : public ClusterAdmission,
     routing::Decision decision_;                 // about that agent
     std::vector<routing::Offer> texts_;          // the capability set that was decoded last
     std::uint64_t texts_hash_ = 0;
-    std::string_view offers_limit_;
-    std::uint64_t next_left_out_line_ms_ = 0;
     bool offers_go_on_ = false;  // some found room just now
 
     std::size_t claims_left_ = 0;  // sessions that may still be claimed in this turn

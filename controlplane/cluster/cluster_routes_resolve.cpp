@@ -24,7 +24,6 @@ using Mark = claims::ClaimStore::Mark;
 
 namespace {
 
-constexpr std::uint64_t kLeftOutLineMs = 60'000;
 constexpr std::size_t kFutureClaimsMax = 256;
 // An agent at a router that will leave counts as draining there: it is reached elsewhere, if it
 // can.
@@ -59,29 +58,6 @@ bool is_newest_masked(std::span<const Winner> found, std::span<const routing::Cl
            ranked[static_cast<std::size_t>(newest - found.begin())].reach == Reach::out;
 }
 
-// The config key behind a refusal of Rib::claimed_offers(); empty: it is no limit.
-std::string_view key_of_limit(const routing::RibError& why) {
-    if (why.code == routing::ErrorCode::too_large) {
-        return "[agents] capabilities_max";
-    }
-    if (why.code != routing::ErrorCode::overloaded) {
-        return {};
-    }
-    if (why.table == routing::Shared::patterns) {
-        return "[capabilities] patterns_max";
-    }
-    return why.table == routing::Shared::names ? "[capabilities] names_max"
-                                               : "[capabilities] providers_max";
-}
-
-void log_left_out(const std::string& router, const routing::RibError& why) {
-    const std::string key(key_of_limit(why));
-    log_warning(
-        "agents of router " + router +
-        " are reachable by their ids, but not by their capabilities: " +
-        (key.empty() ? why.detail : "they exceed what " + key + " allows them; raise that key"));
-}
-
 }  // namespace
 
 AgentRoute ClusterRoutes::resolve(const AgentId& agent,
@@ -99,6 +75,7 @@ AgentRoute ClusterRoutes::resolve(const AgentId& agent,
     decision_ = routing::decide(
         ranked_, route == nullptr ? std::nullopt : std::optional(reach_by(routers[route->router])));
     parts_.plane.set_mark(Mark::no_route, agent, false);
+    left_out_.remove(agent);
     counts_.outranked += decision_.source == RouteSource::static_route && !found_.empty() ? 1 : 0;
     counts_.unreachable += decision_.source == RouteSource::none && !found_.empty() ? 1 : 0;
     const bool was_by_earlier = by_earlier_session_.erase(agent) != 0;
@@ -109,6 +86,9 @@ AgentRoute ClusterRoutes::resolve(const AgentId& agent,
     AgentRoute target{.source = decision_.source};
     if (!decision_.claim) {
         parts_.plane.set_mark(Mark::no_capabilities, agent, false);
+        if (decision_.source == RouteSource::none && !found_.empty()) {
+            left_out_.add(agent);  // its router has no next hop
+        }
         return target;
     }
     const Winner& claim = found_[*decision_.claim];
@@ -118,6 +98,9 @@ AgentRoute ClusterRoutes::resolve(const AgentId& agent,
     target.tenant = claim.body.tenant;
     // A new agent at a live member gets its route, so that errors call it unreachable, not unknown.
     target.masked = is_masked && !(claim.eligible && parts_.fib.has_room());
+    if (target.masked && claim.eligible && parts_.fib.find(agent) == nullptr) {
+        left_out_.add(agent);
+    }
     target.left = is_masked && !claim.body.multi && !was_by_earlier &&
                   has_left(parts_.fib.find(agent), target.router, found_, routers_at_);
     // A new route begins without load.
@@ -214,25 +197,15 @@ routing::OfferList ClusterRoutes::offers_of(const AgentId& agent, std::size_t be
             key, texts_of(claim.set), before, *slot_of(claim.router), claim.body.tenant);
         if (held) {
             offers = std::move(*held);
-        } else {
-            full = held.error().code == routing::ErrorCode::overloaded;
-            note_left_out(held.error(), claim.router);
+        } else if (claim.eligible) {  // a router that returns has all its agents resolved again
+            full = true;
+            left_out_.add(agent);
+            left_out_.report(held.error(), router_name(claim.router), now_ms_);
         }
     }
     const bool changed = parts_.plane.set_mark(Mark::no_capabilities, agent, full);
     counts_.offers_left_out += changed && full ? 1 : 0;
     return offers;
-}
-
-void ClusterRoutes::note_left_out(const routing::RibError& why, RouterId router) {
-    if (why.code == routing::ErrorCode::overloaded) {
-        offers_limit_ = key_of_limit(why);
-    }
-    if (now_ms_ < next_left_out_line_ms_) {
-        return;
-    }
-    next_left_out_line_ms_ = now_ms_ + kLeftOutLineMs;
-    log_left_out(router_name(router), why);
 }
 
 const std::vector<routing::Offer>& ClusterRoutes::texts_of(std::uint32_t set) {
@@ -244,11 +217,14 @@ const std::vector<routing::Offer>& ClusterRoutes::texts_of(std::uint32_t set) {
 }
 
 void ClusterRoutes::must_wait(const AgentId& agent) {
-    if (!std::exchange(table_was_full_, true)) {
+    // The agent of a router that is out is resolved again when that returns.
+    const bool is_live = parts_.plane.store().best(agent).has_value();
+    left_out_.add(agent);
+    if (is_live && !std::exchange(table_was_full_, true)) {
         log_warning("routes of other routers are pending: the route table is full");
     }
     ++counts_.refused_full;
-    parts_.plane.set_mark(Mark::no_route, agent, true);
+    parts_.plane.set_mark(Mark::no_route, agent, is_live);
     parts_.plane.set_mark(Mark::no_capabilities, agent, false);
 }
 

@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <charconv>
 
-#include "routing/capability/capability_name.h"
-
 namespace posthaste::controlplane {
 
 namespace {
@@ -61,17 +59,6 @@ Membership membership_of(const RouterMember& router) {
 }
 
 }  // namespace
-
-RouterId router_id_of(std::string_view cluster, std::string_view node) {
-    // A node name contains no slash, so no two pairs give the same text.
-    const auto id =
-        routing::capability_id("router/" + std::string(cluster) + "/" + std::string(node));
-    std::uint64_t number = 0;
-    for (std::size_t i = 0; i < 8; ++i) {
-        number = number << 8 | id.bytes[i];
-    }
-    return RouterId{std::max<std::uint64_t>(number, 1)};
-}
 
 Tags router_tags(RouterId id,
                  std::uint16_t route_port,
@@ -167,6 +154,7 @@ std::optional<RouterMember> Routers::put(const MemberView& member) {
     const auto router = router_of(member, cluster_);
     const RouterId by_name = router_id_of(cluster_, member.name);
     const auto held = routers_.find(by_name);
+    left_out_.erase(member.name);
     if (!router || !*router) {
         if (!router) {
             ++refused_[static_cast<std::size_t>(router.error())];
@@ -183,6 +171,9 @@ std::optional<RouterMember> Routers::put(const MemberView& member) {
     }
     if (held == routers_.end() && routers_.size() >= routers_max_) {
         ++refused_[static_cast<std::size_t>(MemberRefusal::too_many)];
+        if ((*router)->membership == Membership::alive) {
+            left_out_.insert(member.name);
+        }
         return std::nullopt;
     }
     RouterMember& entry = routers_[by_name];
@@ -200,6 +191,7 @@ std::optional<RouterMember> Routers::put(const MemberView& member) {
 }
 
 std::optional<RouterMember> Routers::forget(const std::string& name) {
+    left_out_.erase(name);
     const auto held = routers_.find(router_id_of(cluster_, name));
     if (held == routers_.end()) {
         return std::nullopt;

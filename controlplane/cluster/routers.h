@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <tl/expected.hpp>
@@ -73,6 +74,13 @@ class Routers {
     // Routers that changed since the last call; the last state of each. Those beyond `most` wait.
     [[nodiscard]] std::vector<RouterMember> take_changes(std::size_t most = SIZE_MAX);
 
+    // Names of the live routers that are beyond routers_max.
+    [[nodiscard]] const std::set<std::string>& left_out() const noexcept { return left_out_; }
+
+    [[nodiscard]] bool has_room() const noexcept {
+        return routers_.size() < routers_max_ || !left_.empty();
+    }
+
     [[nodiscard]] const MemberRefusalCounts& refused() const noexcept { return refused_; }
 
   private:
@@ -86,6 +94,7 @@ class Routers {
     std::map<gossip::claims::RouterId, RouterMember> routers_;
     std::vector<gossip::claims::RouterId> left_;  // routers that have left, in this order
     std::map<gossip::claims::RouterId, RouterMember> changes_;
+    std::set<std::string> left_out_;
     MemberRefusalCounts refused_{};
 };
 

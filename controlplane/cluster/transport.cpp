@@ -317,6 +317,13 @@ void Cluster::Transport::note_members(std::uint64_t now_ms) {
     if (unnoted_.empty()) {
         std::ranges::move(membership.take_events(), std::back_inserter(unnoted_));
     }
+    // A router beyond routers_max causes no further event when a place becomes free.
+    if (unnoted_.empty() && !routers.left_out().empty() && routers.has_room()) {
+        if (auto member = membership.member(*routers.left_out().begin())) {
+            unnoted_.emplace_back().kind = MemberEventKind::updated;
+            unnoted_.back().member = std::move(*member);
+        }
+    }
     const auto end =
         unnoted_.begin() + static_cast<std::ptrdiff_t>(std::min(unnoted_.size(), kMembersPerTurn));
     std::vector events(std::move_iterator(unnoted_.begin()), std::move_iterator(end));
@@ -426,7 +433,7 @@ std::string Cluster::Transport::obstacle_to_join(std::uint64_t now_ms) const {
     if (has_met_member && std::ranges::any_of(routers.all(), [](const auto& each) {
             return each.second.membership == gossip::claims::Membership::alive;
         })) {
-        return "it knows other routers, but has not received their routes; see their logs";
+        return std::string(kAwaitsRoutesText);
     }
     return join_.obstacle(is_seed() || membership.knows_anybody(),
                           now_ms);  // Serf agents have no routes

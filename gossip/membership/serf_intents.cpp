@@ -179,13 +179,14 @@ tl::expected<void, std::string> SerfLayer::force_leave(std::string_view name,
                                                        bool prune,
                                                        std::uint64_t now_ms) {
     const Record* const record = find(name);
-    if (record == nullptr) {
+    if (record == nullptr && !prune) {
         return tl::unexpected("There is no member " + std::string(name) + ".");
     }
     if (is_self(name)) {
         return tl::unexpected(std::string("This router cannot force itself to leave."));
     }
-    if (record->status == MemberStatus::alive || record->status == MemberStatus::leaving) {
+    if (record != nullptr &&
+        (record->status == MemberStatus::alive || record->status == MemberStatus::leaving)) {
         return tl::unexpected("The member " + std::string(name) + " has not failed.");
     }
     const LeaveIntent intent{.time = clock_.now(), .node = std::string(name), .prune = prune};

@@ -89,6 +89,15 @@ class CapabilityIndex {
     // Whether lcores see the offer's changes up to this time, also in the unions that contain it.
     [[nodiscard]] bool has_published(std::uint32_t offer, std::uint64_t until_ms) const noexcept;
 
+    // The same for all offers. Linear in the number of waiting sets.
+    [[nodiscard]] bool has_published_all(std::uint64_t until_ms) const noexcept {
+        const auto is_published = [&](std::uint32_t queued) {
+            return queued < kOfMatch && places_[queued - 1].feed.changed_at_ms > until_ms;
+        };
+        return !is_matching_again() && std::ranges::all_of(prompt_, is_published) &&
+               std::ranges::all_of(due_, is_published);
+    }
+
     // Whether the offer has providers, or will have. False for 0, and if only agents that may not
     // offer it do so. Patterns apply to such a name.
     [[nodiscard]] bool is_offered(std::uint32_t offer) const noexcept {

@@ -14,6 +14,7 @@ from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS
 from testkit import releases
 from testkit.hosts import TwoHosts
+from testkit.steady_cluster import steady_cluster
 
 pytestmark = pytest.mark.slow
 
@@ -120,6 +121,26 @@ def test_a_cluster_delivers_while_it_is_upgraded_and_when_a_router_goes_back(lab
         upgrade.check()
     upgrade.replace(ROUTERS, program(upgrade.earlier, "posthaste"))
     upgrade.replace(ROUTERS, program(lab.build, "posthaste"))
+
+
+@pytest.mark.parametrize("release", releases.cases(["1.3.0", "1.4.0"]))
+def test_a_removed_router_fails_no_check_in_an_upgrade_and_leaves_nothing(lab, release, request):
+    cluster = steady_cluster(lab, ROUTERS + 1)
+    for router in cluster.routers.values():
+        router.binary = program(releases.build_of(release, request), "posthaste")
+    cluster.start()
+    cluster.await_route(cluster.agent(ROUTERS + 1, lease_ms=600_000).id, ROUTERS + 1)
+    assert cluster.routers.pop(ROUTERS + 1).stop() == 0
+    cluster.await_status(ROUTERS + 1, "left", cluster.routers)
+    for upgraded in cluster.routers.values():
+        assert upgraded.stop() == 0
+        upgraded.binary = program(lab.build, "posthaste")
+        upgraded.start()
+        for router in cluster.routers.values():
+            said = router.command("cluster", "check", expect=ROUTERS, wait=int(HANG_SECONDS) // 2)
+            assert said["result"] == "equal", (router.name, said)
+    for router in cluster.routers.values():
+        assert len(router.command("show", "versions")["origins"]) == ROUTERS
 
 
 # test_replace.py has 0.1.0.

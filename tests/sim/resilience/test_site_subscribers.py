@@ -99,12 +99,14 @@ def test_subscribers_on_both_sides_of_a_partition_get_a_notice(opened_site):
 
 @pytest.mark.parametrize("end", ["kill", "stop"])
 @pytest.mark.sampled
-def test_a_failover_and_the_return_of_its_router_cause_no_notice(opened_site, end):
+def test_the_return_of_a_router_causes_a_notice_only_after_a_detected_crash(opened_site, end):
+    """A crash looks like a partition, in which the router may have served publishers."""
     site, agents = opened_site
     site.start()
     subscribers = [subscribe(agents, R1), subscribe(agents, R2, R1)]
     agents.clock.let_pass(3)
     with getattr(site.faults, end)(2):
         agents.clock.let_pass(20)
+        assert not any(each.recorded.outage_notices for each in subscribers)
     agents.clock.let_pass(20)
-    assert not any(each.recorded.outage_notices for each in subscribers)
+    assert [len(each.recorded.outage_notices) for each in subscribers] == [end == "kill"] * 2

@@ -36,6 +36,7 @@ test(
       'cluster/keyring_writer_test.cpp',
       'cluster/member_streams_test.cpp',
       'cluster/replication_test.cpp',
+      'cluster/route_coverage_test.cpp',
       'cluster/routers_test.cpp',
       'cluster/seed_names_test.cpp',
       'cluster/sockets_test.cpp',

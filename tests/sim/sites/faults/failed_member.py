@@ -18,7 +18,7 @@ DETECTION_SECONDS = 10.0  # twice what the key `profile` states as usual
 def fall_silent(site: VirtualSite, agents: VirtualProcesses) -> Fault:
     def alive_for(number: int) -> set[str]:
         return {peer["name"] for peer in site.routers[number].command("show", "peers")["peers"]
-                if peer["status"] != "failed" and peer["name"] != f"r{EXTRA}"}  # of earlier rounds
+                if peer["status"] != "failed" and not peer["name"].startswith(f"r{EXTRA}")}
     others = [number for number in site.numbers if number != 2]
     outage = site.faults.cut_power(2)
     agents.expect("members", DETECTION_SECONDS,

@@ -74,6 +74,10 @@ TEST(health, what_needs_attention_soon_is_a_warning) {
     EXPECT_EQ(verdict_with("/cluster/refuses_claims", true), "warning claims_refused");
     EXPECT_EQ(verdict_with("/cluster/without_offers", {{"agents", 3}, {"key", "names_max"}}),
               "warning capabilities_left_out");
+    EXPECT_EQ(verdict_with("/cluster/without_routes", 3), "warning routes_left_out");
+    EXPECT_EQ(verdict_with("/cluster/left_out_routers", 1), "warning routes_left_out");
+    EXPECT_EQ(verdict_with("/cluster/behind/0", "north"), "warning routes_behind");
+    EXPECT_EQ(verdict_with("/cluster/uninstalled", 9), "warning routes_behind");
     EXPECT_EQ(verdict_with("/rates/drops/0/reason", "tx_full"), "warning overloaded");
     EXPECT_EQ(verdict_with("/rates/drops/0/reason", "fan_out"), "warning listeners_left_out");
     EXPECT_EQ(verdict_with("/rates/ports/0/missed_per_second", 1), "warning frames_missed");
