@@ -7,7 +7,7 @@ import pytest
 from history.agents import NAT
 from lab.site import R1, R2, R3, SHARED
 from sim.sites.agents import Traffic
-from sim.sites.rounds import rows_of
+from sim.sites.replication import rows_of
 from sim.sites.run import opened, run
 from sim.sites.scenario import DISTANT_HOST, Scenario
 

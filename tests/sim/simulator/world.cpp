@@ -114,6 +114,7 @@ Json World::set_host(const Json& command) {
     take(command, "gateway", host.gateway);
     take(command, "forwards", host.forwards);
     take(command, "available_kb", host.available_kb);
+    take(command, "tcp_window_bytes", host.tcp_window_bytes);
     if (command.contains("wall_error")) {
         host.wall_error = static_cast<Time>(command["wall_error"].get<std::int64_t>()) * kSecond;
     }

@@ -18,6 +18,7 @@ from runner.builds import OPTIMIZED
 from runner.report import ROOT, Report
 from testing.jobs import TEST_JOBS
 
+from .conditions import Conditions
 from .defects import find_all
 from .faults import kinds_for
 from .run import SECONDS, run, shortest
@@ -61,7 +62,8 @@ def parse_arguments() -> argparse.Namespace:
         parser.error("--hours, --minutes and --jobs must be over 0")
     if options.keep and options.searches:
         parser.error("--keep is for one seed, not for a search")
-    kinds = kinds_for(Scenario(rack=True) if options.searches else Scenario.of(options.seed))
+    kinds = kinds_for(Scenario(rack=True, conditions=Conditions()) if options.searches
+                      else Scenario.of(options.seed))
     try:
         for name in options.fault or ():
             plan_of(name, 0, 0, kinds)

@@ -16,10 +16,10 @@ SIZES = ((100,), (100,), (60, 700), (100, 100, 1_300, 5_000))
 
 
 def start_publisher(agents: VirtualProcesses, dice: random.Random, capability: str,
-                    within: float, then: str = "close") -> Running:
+                    within: float, then: str = "close", routers: Sequence[str] = ()) -> Running:
     """It opens now, and publishes one, two or many messages after up to `within` seconds."""
     burst, turns = dice.choice(SHAPES)
-    return agents.guest("publisher").add(Traffic(
+    return agents.guest("publisher", *routers).add(Traffic(
         "all", (capability,), 0.2, dice.choice(SIZES), burst=burst, turns=turns,
         timeout=CLOSE_SECONDS, delay=dice.uniform(0.0, within), then=then))
 

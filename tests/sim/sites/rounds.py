@@ -4,16 +4,17 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator
-from typing import Any
 
 from history.record import LINGERING
 from history.rounds import Rounds
 from history.rules_health import OUTAGE_SECONDS
 from lab.router import AdminError
 from lab.site import SHARED
+from lab.site_faults import Fault
 
 from .agents import VirtualProcesses
-from .laboratory import VirtualRouter
+from .conditions import Conditions
+from .replication import Replication, rows_of
 from .virtual_site import VirtualSite
 
 AGREEMENT_SECONDS = 5.0
@@ -21,24 +22,30 @@ AGREEMENT_SECONDS = 5.0
 CHECK_SECONDS = 10.0
 
 
-def rows_of(router: VirtualRouter, table: str) -> Iterator[dict[str, Any]]:
-    page = router.command("show", table, limit=1_000)
-    yield from page[table]
-    while page["next"] is not None:
-        page = router.command("show", table, limit=1_000, after=page["next"])
-        yield from page[table]
-
-
 class VirtualRounds(Rounds):
     _site: VirtualSite
     _agents: VirtualProcesses
 
-    def __init__(self, site: VirtualSite, agents: VirtualProcesses) -> None:
+    def __init__(self, site: VirtualSite, agents: VirtualProcesses,
+                 conditions: Conditions | None = None) -> None:
         super().__init__(site, agents, agents.record)
+        self._conditions = conditions
+        self._replication = Replication(site, agents.record)
+        self._churn = Fault()
         self._checked_at = self._clock.now()
         site.lab.clock.watch = self._watch
 
+    def begin(self) -> None:
+        if self._conditions:
+            site = self._site
+            for number in site.numbers:
+                site.crowd.add(number, self._conditions.crowd // len(site.numbers))
+            self._churn = self._agents.in_background(
+                site.crowd.churn(site.numbers, self._conditions.churn))
+        super().begin()
+
     def end(self) -> None:
+        self._churn.undo()
         self._site.lab.clock.watch = lambda: math.inf
         super().end()
 
@@ -51,6 +58,8 @@ class VirtualRounds(Rounds):
             if silence > OUTAGE_SECONDS and not any(
                     each.red for each in self._record.health[-len(self._site.routers):]):
                 self._record.write("health", now, "r1", self._cluster_check())
+        if self._conditions:
+            self._replication.inspect_if_due()
         return now + 1.0
 
     def _check_health(self) -> None:

@@ -95,7 +95,7 @@ def run(build: pathlib.Path, seed: int, faults: Sequence[str] | None = None,
             clock.do("set_switch", capture=capture)
         try:
             site.start()
-            rounds = VirtualRounds(site, agents)
+            rounds = VirtualRounds(site, agents, scenario.conditions)
             rounds.begin()
             for number, name in enumerate(names, 1):
                 # The timing of a pair does not depend on its place, so it stays in a shorter list.

@@ -11,6 +11,7 @@ from history.agents import ACCEPTED, MOVING_HOSTS, NAT, RATE_LIMITS, Agent, Rost
 from lab.site import R1, R2, R3, SHARED, edge_address
 
 from .agents import Traffic
+from .conditions import Conditions
 from .laboratory import CARD_TICK, KERNEL_TICK, VirtualLaboratory
 from .swarm import Swarm, options_of
 from .virtual_site import VirtualSite, existing
@@ -54,6 +55,7 @@ class Scenario:
     publishers: int = 0  # short-lived ones in each round
     reply_permissions: int = 0  # the size of the table; 0: the default
     options: tuple[str, ...] = ()  # the enabled ones of swarm.py
+    conditions: Conditions | None = None  # None: roomy tables, fast links and no crowd
 
     @classmethod
     def of(cls, seed: int) -> Scenario:
@@ -67,7 +69,7 @@ class Scenario:
         return dataclasses.replace(site, routers=routers, sockets=tuple(sockets), publishers=2,
                                    distance=dice.choice((0.0, 0.0, 0.0, *DISTANCES)),
                                    reply_permissions=dice.choice((0, 0, 50_000, 300_000)),
-                                   options=options_of(seed))
+                                   options=options_of(seed), conditions=Conditions.of(seed))
 
     @classmethod
     def with_few_workers(cls, seed: int) -> Scenario:
@@ -103,8 +105,14 @@ class Scenario:
         changes |= {} if self.policy else {"policy passwords": None}
         changes |= {f"tenant {tenant}": dict.fromkeys(("accept_from", *RATE_LIMITS))
                     for tenant in ACCEPTED if not self.rules}
+        if self.conditions:
+            site.add_crowd()
         for number in site.numbers:
             site.configure(number, changes)
+            if self.conditions:
+                site.configure(number, self.conditions.settings(number, self.agents))
+                if bits := self.conditions.link_bits_per_second:
+                    site.faults.slow_link(number, 2 * bits)  # both ends add their delay
         return site
 
     def roster(self, dice: random.Random) -> Roster:

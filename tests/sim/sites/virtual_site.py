@@ -3,19 +3,23 @@
 from __future__ import annotations
 
 import contextlib
+import socket
 from collections.abc import Iterable, Iterator
 from functools import partial
 from typing import Any
 
 from history.ways import ROUTERS
+from lab.laboratory import port
 from lab.router import af_packet
-from lab.site import Site, edge_address
+from lab.site import Changes, Site, edge_address
 from lab.site_faults import Fault, Faults
 
+from .crowd import INTERFACE, Crowd, router_address
 from .laboratory import VirtualLaboratory
 
 SYNC_SECONDS = 0.0005  # of a sound disk
 EXTRA = ROUTERS[-1] + 1  # a router that is a member during one fault only
+TCP_WINDOW_BYTES = 2_920  # so small that a short delay limits the throughput of a connection
 
 
 def existing(addresses: Iterable[str], routers: int) -> tuple[str, ...]:
@@ -42,6 +46,12 @@ class VirtualFaults(Faults):
         """Limits what an agent host can send. 0 is unlimited."""
         self._site.set_port_of(host, uplink_bits_per_second=bits_per_second)
         return Fault(partial(self._site.set_port_of, host, uplink_bits_per_second=0))
+
+    def slow_link(self, number: int, bits_per_second: int) -> Fault:
+        """Limits each TCP connection of a router, by its RTT. The site must have a crowd. Below
+        120 kbit/s, the RTT exceeds the retransmission timeout, and claims move to the fabric."""
+        return self.impair(f"m{number}", protocol=socket.IPPROTO_TCP,
+                           delay=TCP_WINDOW_BYTES * 8 / bits_per_second / 2)
 
     def slow_control_threads(self, seconds: float) -> Fault:
         """Each iteration takes this long, so queries can see the state between two iterations."""
@@ -99,7 +109,22 @@ class VirtualSite(Site):
     faults: VirtualFaults
     lab: VirtualLaboratory
     routers: dict[int, Any]
+    crowd: Crowd  # after add_crowd()
+    _has_crowd = False
     _extra: Any = None
+
+    def add_crowd(self) -> None:
+        """Each router gets an open edge port for it. The site must not have started."""
+        self.crowd, self._has_crowd = Crowd(self.lab), True
+        for number in self.numbers:
+            self._connect_crowd(number)
+
+    def _connect_crowd(self, number: int) -> None:
+        host = self.routers[number].namespace
+        host.set(tcp_window_bytes=TCP_WINDOW_BYTES)
+        self.crowd.connect(number)
+        if number in self.sockets:
+            host.address(INTERFACE, f"{router_address(number)}/24")
 
     def set_port_of(self, host: int, **settings: object) -> Any:
         return self.lab.clock.do("set_port", port=f"h{host}@{self.switch.space.name}", **settings)
@@ -108,21 +133,32 @@ class VirtualSite(Site):
         return int(self.set_port_of(host))
 
     @contextlib.contextmanager
-    def extra_router(self) -> Iterator[None]:
-        """Router EXTRA joins. Afterwards its host is gone, and an operator removes the member."""
-        self.changes[EXTRA] = self.changes[1]
-        extra = self.routers[EXTRA] = self._extra = self._extra or self._make_router(EXTRA)
+    def extra_router(self, changes: Changes | None = None, joins: bool = True,
+                     leaves: bool = False) -> Iterator[None]:
+        """Router EXTRA starts with the settings of router 1 and `changes`. `joins`: this waits for
+        its sessions. Afterwards its host is gone. Unless it `leaves` first, it fails, and an
+        operator removes the member."""
+        self.changes[EXTRA] = [*self.changes[1], changes or {}]
+        extra = self.routers[EXTRA] = self._extra or self._make_router(EXTRA)
+        if self._has_crowd and not self._extra:
+            self._connect_crowd(EXTRA)
+        self._extra = extra
+        extra.configure(self.sections(EXTRA))
         extra.namespace.set(power=True)
         extra.start()
-        self.await_cluster()
+        if joins:
+            self.await_cluster()
         yield
+        if leaves:
+            self.faults.stop(EXTRA)
         self.faults.destroy(EXTRA)
         del self.routers[EXTRA]
-        self.lab.clock.wait_until(lambda: all(
-            peer["status"] == "failed" for router in self.routers.values()
-            for peer in router.command("show", "peers")["peers"] if peer["name"] == extra.name),
-            what=f"{extra.name} fails", pause=1.0)
-        self.routers[1].command("cluster", "force-leave", extra.name)
+        if not leaves:
+            self.lab.clock.wait_until(lambda: all(
+                peer["status"] == "failed" for router in self.routers.values()
+                for peer in router.command("show", "peers")["peers"] if peer["name"] == extra.name),
+                what=f"{extra.name} fails", pause=1.0)
+            self.routers[1].command("cluster", "force-leave", extra.name)
 
     def sections(self, number: int) -> list[tuple[str, dict[str, Any]]]:
         sections = super().sections(number)
@@ -130,4 +166,9 @@ class VirtualSite(Site):
         if edge.pop("bond", None):
             del edge["members"]
             edge["device"] = af_packet("edge")
+        if self._has_crowd:
+            header, keys = port(INTERFACE, "edge", [f"{router_address(number)}/24"])
+            if number in self.sockets:
+                keys.update(device="socket", addresses=router_address(number))
+            sections.append((header, keys))
         return sections

@@ -37,13 +37,14 @@ class Host {
 
     Ip gateway = 0;
     bool forwards = false;
-    std::uint64_t available_kb = 0;  // of memory; 0: the host does not tell
-    Time wall_error = 0;             // of its wall clock, modulo 2^64
-    Time suspended_time = 0;         // in total; CLOCK_MONOTONIC excludes it
-    Time spare_thread_delay = 0;     // of each wake-up, except for main threads and lcores
-    Time poll_delay = 0;             // the time that a main thread spends before each poll
-    Time cpu_period = 0;             // 0: its threads are never throttled
-    Time cpu_quota = 0;              // they run only during this first part of each period
+    std::uint64_t available_kb = 0;           // of memory; 0: the host does not tell
+    std::size_t tcp_window_bytes = 64 << 10;  // of new connections
+    Time wall_error = 0;                      // of its wall clock, modulo 2^64
+    Time suspended_time = 0;                  // in total; CLOCK_MONOTONIC excludes it
+    Time spare_thread_delay = 0;              // of each wake-up, except for main threads and lcores
+    Time poll_delay = 0;                      // the time that a main thread spends before each poll
+    Time cpu_period = 0;                      // 0: its threads are never throttled
+    Time cpu_quota = 0;                       // they run only during this first part of each period
     Disk disk;
     Udp udp{*this};
     Tcp tcp{*this};

@@ -78,8 +78,8 @@ std::unique_ptr<Socket> Tcp::open() {
 
 std::shared_ptr<TcpConnection> Tcp::add_connection(const Flow& leaving) {
     std::erase_if(connections_, [](const auto& each) { return each.second->has_ended(); });
-    return connections_[leaving] =
-               std::make_shared<TcpConnection>(leaving, std::bind_front(&Host::send, &host_));
+    return connections_[leaving] = std::make_shared<TcpConnection>(
+               leaving, host_.tcp_window_bytes, std::bind_front(&Host::send, &host_));
 }
 
 void Tcp::receive(const Packet& segment) {

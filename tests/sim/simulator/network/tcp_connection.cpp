@@ -10,8 +10,7 @@ namespace posthaste::sim {
 namespace {
 
 constexpr std::size_t kSegmentBytes = 1'460;
-constexpr std::size_t kWindowBytes = 64 << 10;
-constexpr std::size_t kSendBufferBytes = 256 << 10;
+constexpr std::size_t kWindowsInSendBuffer = 4;
 constexpr Time kLeastTimeout = 200 * kMillisecond;
 
 }  // namespace
@@ -35,7 +34,7 @@ void TcpConnection::transmit() {
         send(TH_SYN, sent_++);
     }
     const std::size_t sendable =
-        acknowledged_ == 0 ? 0 : std::min(unacknowledged_.size(), kWindowBytes);
+        acknowledged_ == 0 ? 0 : std::min(unacknowledged_.size(), window_bytes_);
     for (std::size_t at; (at = sent_ - acknowledged_) < sendable;) {
         const ByteView data =
             ByteView(unacknowledged_).subspan(at, std::min(kSegmentBytes, sendable - at));
@@ -145,7 +144,9 @@ std::uint32_t TcpConnection::events() const {
         return EPOLLIN | EPOLLOUT | EPOLLHUP;
     }
     return (unread_.empty() && !peer_has_closed_ ? 0U : EPOLLIN) |
-           (acknowledged_ > 0 && unacknowledged_.size() < kSendBufferBytes ? EPOLLOUT : 0U);
+           (acknowledged_ > 0 && unacknowledged_.size() < kWindowsInSendBuffer * window_bytes_
+                ? EPOLLOUT
+                : 0U);
 }
 
 ssize_t TcpConnection::read(msghdr& message, int flags) {

@@ -13,8 +13,10 @@ namespace posthaste::sim {
 
 class TcpConnection {
   public:
-    TcpConnection(const Flow& leaving, std::function<void(const Packet&)> send)
-        : flow_(leaving), send_(std::move(send)) {}
+    TcpConnection(const Flow& leaving,
+                  std::size_t window_bytes,
+                  std::function<void(const Packet&)> send)
+        : flow_(leaving), window_bytes_(window_bytes), send_(std::move(send)) {}
 
     void attach(Socket& socket) { socket_ = &socket; }
 
@@ -45,6 +47,7 @@ class TcpConnection {
     [[nodiscard]] Time option_or(int name, Time unit, Time otherwise) const;
 
     Flow flow_;
+    std::size_t window_bytes_;
     std::function<void(const Packet&)> send_;
     Socket* socket_ = nullptr;
     // Sequence numbers begin at 0. SYN and FIN take one each.
