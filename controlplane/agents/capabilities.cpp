@@ -124,6 +124,9 @@ void Capabilities::note_former(const routing::OfferChange& change, std::uint64_t
     const Outage outage = provider.router < outages_.size() ? outages_[provider.router] : Outage{};
     const bool was_out = outage.ended_ms > now_ms - std::min(now_ms, Settling::kSettleMs);
     const routing::OfferNames::Name& name = rib_.names().at(change.number);
+    if (was_out) {
+        history_.note_lost(name.kind, name.id, now_ms);
+    }
     formers_.add({.agent = provider.agent,
                   .removed_ms = now_ms,
                   .reachable_until_ms = was_out ? std::max(outage.began_ms, settled_ms) : now_ms,
@@ -340,8 +343,8 @@ bool Capabilities::has_lost_router_since(std::uint64_t at_ms) const {
 }
 
 bool Capabilities::has_lost_provider(std::string_view name, std::uint64_t since_ms) const {
-    return std::max(history_.of_name(routing::capability_id(name)).removed_ms,
-                    history_.of_patterns().removed_ms) > since_ms;
+    return std::max(history_.of_name(routing::capability_id(name)).lost_ms,
+                    history_.of_patterns().lost_ms) > since_ms;
 }
 
 bool Capabilities::has_changed_providers(const Query& query, std::uint64_t now_ms) const {

@@ -114,7 +114,8 @@ class Capabilities final : public Directory, public ProvidersHere {
     [[nodiscard]] std::vector<routing::AgentId> providers_here(const routing::AgentId& key,
                                                                std::size_t count) const override;
 
-    // Whether the name, or any pattern, may have lost a provider since this time.
+    // Whether the name, or any pattern, may have lost a provider at a router that is out of
+    // service, since this time.
     [[nodiscard]] bool has_lost_provider(std::string_view name, std::uint64_t since_ms) const;
 
     [[nodiscard]] const FormerProviders& former_providers() const noexcept { return formers_; }

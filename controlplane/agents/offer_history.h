@@ -21,6 +21,7 @@ class OfferHistory {
     struct Changes {
         std::uint64_t removed_ms = 0;  // 0: never
         std::uint64_t updated_ms = 0;  // a provider was added, has moved or has changed
+        std::uint64_t lost_ms = 0;     // one was removed while its router was out of service
 
         // Whether they may hide the receiver of a message sent at `sent_ms` or later. A removed
         // provider may be alive, and may have registered where this router does not know it yet.
@@ -42,8 +43,14 @@ class OfferHistory {
               const routing::AgentId& id,
               bool removed,
               std::uint64_t now_ms) noexcept {
-        Changes& changes = kind == routing::OfferKind::name ? names_[bucket(id)] : patterns_;
+        Changes& changes = of(kind, id);
         (removed ? changes.removed_ms : changes.updated_ms) = now_ms;
+    }
+
+    void note_lost(routing::OfferKind kind,
+                   const routing::AgentId& id,
+                   std::uint64_t now_ms) noexcept {
+        of(kind, id).lost_ms = now_ms;
     }
 
     [[nodiscard]] const Changes& of_name(const routing::AgentId& id) const noexcept {
@@ -53,6 +60,10 @@ class OfferHistory {
     [[nodiscard]] const Changes& of_patterns() const noexcept { return patterns_; }
 
   private:
+    [[nodiscard]] Changes& of(routing::OfferKind kind, const routing::AgentId& id) noexcept {
+        return kind == routing::OfferKind::name ? names_[bucket(id)] : patterns_;
+    }
+
     std::vector<Changes> names_ = std::vector<Changes>(kBuckets);
     Changes patterns_;
 };

@@ -132,6 +132,22 @@ def test_a_subscriber_whose_router_restarts_in_a_partition_gets_a_notice(build):
         assert not subscriber.recorded.received and len(subscriber.recorded.outage_notices) == 1
 
 
+def test_making_room_delays_only_the_publishers_of_the_lost_subscribers(started):
+    site, agents = started
+    with site.extra_router(leaves=True):
+        site.crowd.add(EXTRA, 600)
+        agents.guest("subscriber", edge_address(EXTRA), capability=TOPIC).opened()
+        agents.clock.let_pass(1)
+    site.crowd.add(1, 200)
+    assert "removed the claims of router r8" in site.routers[1].log_text()
+    other = agents.guest("subscriber", R1, capability="a/other").opened()
+    other.kill()
+    site.routers[1].command("agent", "remove", other.id)
+    began = agents.clock.now()
+    assert not publish(agents, R1, topic="a/other") and agents.clock.now() < began + 0.5
+    assert not publish(agents, R1) and agents.clock.now() > began + 1
+
+
 @pytest.mark.parametrize("end", ["prune", "forget_ms"])
 def test_a_removed_router_leaves_nothing_at_routers_that_never_knew_it(build, end):
     def origins():
