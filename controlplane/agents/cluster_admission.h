@@ -35,8 +35,10 @@ class ClusterAdmission {
         return std::nullopt;
     }
 
-    // Whether another router claims the agent's newest session, and has not stopped it.
-    [[nodiscard]] virtual bool runs_elsewhere(const routing::AgentId& /*agent*/) const {
+    // Whether another router claims the agent's newest session, and has neither stopped it, nor
+    // drained it although the agent reports another state.
+    [[nodiscard]] virtual bool runs_elsewhere(const routing::AgentId& /*agent*/,
+                                              routing::AgentState /*reported*/) const {
         return false;
     }
 

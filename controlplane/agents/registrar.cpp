@@ -439,7 +439,7 @@ Registrar::Served Registrar::register_agent(const ControlRequest& request, std::
         .reports_outages = reports_outages(request, asked->adds ? rib_.find_agent(agent) : nullptr),
         .epoch = asked->epoch,
         .lease_ms = asked->lease_ms,
-        .unknown_until_ms = unknown_until_ms(agent, now_ms),
+        .unknown_until_ms = unknown_until_ms(agent, asked->state, now_ms),
         .name = std::move(asked->name),
         .offers = std::move(asked->offers),
         .credentials = {.process = request.header.conversation}};
@@ -642,8 +642,10 @@ std::size_t Registrar::answer_dropped(std::uint16_t ingress,
     return routing::answer_in_place(first, view, Type::error, code, {}, reasons);
 }
 
-std::uint32_t Registrar::unknown_until_ms(const AgentId& agent, std::uint64_t now_ms) const {
-    if (rib_.find_agent(agent) != nullptr || admission_->runs_elsewhere(agent)) {
+std::uint32_t Registrar::unknown_until_ms(const AgentId& agent,
+                                          routing::AgentState reported,
+                                          std::uint64_t now_ms) const {
+    if (rib_.find_agent(agent) != nullptr || admission_->runs_elsewhere(agent, reported)) {
         return 0;
     }
     // The top bit stays set, so a long uptime neither looks short nor stops changing.

@@ -207,6 +207,7 @@ class Registrar {
     [[nodiscard]] std::uint16_t unsettled_flag() const noexcept;
     // See routing::Registration.
     [[nodiscard]] std::uint32_t unknown_until_ms(const routing::AgentId& agent,
+                                                 routing::AgentState reported,
                                                  std::uint64_t now_ms) const;
 
     routing::Rib& rib_;

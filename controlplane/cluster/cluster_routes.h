@@ -131,7 +131,8 @@ class ClusterRoutes final : public ClusterAdmission,
     [[nodiscard]] Departure departure_of(const routing::AgentId& agent) const override;
     [[nodiscard]] std::optional<SubscriberStatus> subscriber_status(
         const routing::AgentId& agent, std::uint16_t router) const override;
-    [[nodiscard]] bool runs_elsewhere(const routing::AgentId& agent) const override;
+    [[nodiscard]] bool runs_elsewhere(const routing::AgentId& agent,
+                                      routing::AgentState reported) const override;
     [[nodiscard]] std::vector<routing::Offer> claimed_offers(
         const routing::AgentId& agent) const override;
 

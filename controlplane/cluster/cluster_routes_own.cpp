@@ -80,12 +80,19 @@ std::optional<SubscriberStatus> claimed_status(const claims::ClaimStore& store,
         claim.body.state, claim.silent, claim.body.extended, claim.body.reports_outages};
 }
 
-bool has_remote_session(const claims::ClaimStore& store,
-                        const AgentId& agent,
-                        std::uint64_t since) {
+// Whether another router has the agent's newest session, and gives it work.
+bool is_in_service(const claims::ClaimStore& store,
+                   const AgentId& agent,
+                   routing::AgentState reported,
+                   std::uint64_t since) {
     const auto newest = newest_claim(store, agent);
-    return newest && newest->router != store.self() &&
-           newest->body.state != routing::AgentState::stopped && newest->body.since >= since;
+    if (!newest || newest->router == store.self() || newest->body.since < since) {
+        return false;
+    }
+    const routing::AgentState state = newest->body.state;
+    const bool is_drained =
+        state == routing::AgentState::draining && !newest->silent && reported != state;
+    return state != routing::AgentState::stopped && !is_drained;
 }
 
 std::vector<routing::Offer> newest_offers(const claims::ClaimStore& store, const AgentId& agent) {
@@ -220,8 +227,8 @@ std::optional<SubscriberStatus> ClusterRoutes::subscriber_status(const AgentId& 
     return claimed_status(parts_.plane.store(), agent, router_at(router));
 }
 
-bool ClusterRoutes::runs_elsewhere(const AgentId& agent) const {
-    return has_remote_session(parts_.plane.store(), agent, departures_.newest_since(agent));
+bool ClusterRoutes::runs_elsewhere(const AgentId& agent, routing::AgentState reported) const {
+    return is_in_service(parts_.plane.store(), agent, reported, departures_.newest_since(agent));
 }
 
 std::vector<routing::Offer> ClusterRoutes::claimed_offers(const AgentId& agent) const {

@@ -50,9 +50,10 @@ def test_idle_subscribers_vanish_from_a_busy_router_and_return(opened_site, rout
     assert staying.recorded.received and not staying.recorded.outage_notices
 
 
-@pytest.mark.parametrize("end", ["undrain", "failover"])
+@pytest.mark.parametrize("end", ["undrain", "failover", "unheard failover"])
 def test_a_drained_subscriber_gets_a_notice_when_its_drain_ends(build, end):
-    """The undrain comes before the next heartbeat, so only the router knows of that drain."""
+    """The undrain comes before the next heartbeat, so only the router knows of that drain. The
+    same holds if the router crashes before that heartbeat."""
     with opened(build, 1, Scenario(routers=2)) as (site, agents):
         site.start()
         agents.clock.let_pass(3)
@@ -61,8 +62,10 @@ def test_a_drained_subscriber_gets_a_notice_when_its_drain_ends(build, end):
         publish_and_close(agents, publisher)
         if end == "undrain":
             site.routers[1].command("agent", "undrain", subscriber.id)
-        else:
+        elif end == "failover":
             site.faults.stop(1)
+        else:
+            site.faults.kill(1)
         agents.clock.let_pass(4)
         assert (subscriber.recorded.received, len(subscriber.recorded.outage_notices)) == ([], 1)
 
