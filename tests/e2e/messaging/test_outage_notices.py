@@ -48,7 +48,15 @@ def subscribe(agent: PatientAgent, *tlvs: tuple[int, bytes]) -> dict[int, bytes]
 
 
 def listed_flags(publisher: PatientAgent) -> dict[uuid.UUID, int]:
-    tlvs = client.decode_tlvs(publisher.request(client.QUERY, QUERY).payload)
+    """Asks again like a client library, while a router that has just joined installs its routes."""
+    def reply():
+        try:
+            return publisher.request(client.QUERY, QUERY)
+        except client.Refused as refusal:
+            if "lacks routes" not in str(refusal):
+                raise
+            return None
+    tlvs = client.decode_tlvs(wait_until(reply).payload)
     return {uuid.UUID(bytes=value[:16]): value[16]
             for kind, value in tlvs if kind == TLV_SUBSCRIBER}
 
