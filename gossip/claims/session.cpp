@@ -15,6 +15,7 @@ Session::Session(PlaneState& state,
       initiated_(initiated),
       expected_(expected),
       frames_(state.cluster),
+      load_resend_(state.store, state.options.resend_loads_ms),
       discoveries_(state.options.discover_per_second),
       hints_(state.options.not_here_per_second) {}
 
@@ -90,7 +91,7 @@ void Session::end_all() {
         ++state_.counters.pulls_failed;
     }
     pulls_.clear();
-    close_load_reader();
+    load_resend_.stop();
     while (!streams_.empty()) {
         drop_stream(streams_.size() - 1);
     }
@@ -128,7 +129,7 @@ void Session::on_timer(std::uint64_t now_ms) {
         }
     }
     pump(now_ms);
-    if (!established_ || !pulls_.empty() || !streams_.empty() || owes_loads_ || load_reader_) {
+    if (!established_ || !pulls_.empty() || !streams_.empty() || load_resend_.is_pending()) {
         want_timer();
     }
 }

@@ -16,6 +16,7 @@
 
 #include "gossip/claims/delay_probe.h"
 #include "gossip/claims/frame_reader.h"
+#include "gossip/claims/load_resend.h"
 #include "gossip/claims/plane_state.h"
 #include "routing/base/token_bucket.h"
 
@@ -166,8 +167,11 @@ class Session {
                                                 std::uint32_t fingerprint,
                                                 std::uint64_t now_ms);
     void check_fingerprint(const Range& range, std::uint32_t fingerprint);
+    void take(const LoadUpdate& update, std::uint64_t now_ms);
+    void ask_for_loads(const Pulling& pull);
 
     // session_streams.cpp
+    void take(const LoadsAsk& request, std::uint64_t now_ms);
     void take(const Pull& pull, std::uint64_t now_ms);
     void take(const RangeAbort& abort, std::uint64_t now_ms);
     void pump(std::uint64_t now_ms);
@@ -197,13 +201,6 @@ class Session {
     void take(const HolderQuestion& question, std::uint64_t now_ms);
     void take(const HolderAnswer& answer, std::uint64_t now_ms);
 
-    // session_loads.cpp
-    void take(const LoadUpdate& update, std::uint64_t now_ms);
-    void take(const LoadsAsk& request, std::uint64_t now_ms);
-    void ask_for_loads(const Pulling& pull);
-    void resend_some_loads(std::uint64_t now_ms);
-    void close_load_reader();
-
     // session_checks.cpp
     void take(const BucketsAsk& request, std::uint64_t now_ms);
     void take(const Buckets& answer, std::uint64_t now_ms);
@@ -229,7 +226,6 @@ class Session {
     bool is_sender_ = false;         // it is in PlaneState::senders
     bool is_timed_ = false;          // and in PlaneState::timed
     bool rows_urgent_ = true;        // pull even a small lag after the next rows
-    bool owes_loads_ = false;        // see resend_loads()
     bool takes_long_deltas_ = true;  // releases before 1.5.0 abort them
     std::optional<RouterId> expected_;
     std::optional<Refusal> closed_;
@@ -238,6 +234,7 @@ class Session {
     std::uint64_t heard_ms_ = 0;
     FrameReader frames_;
     DelayProbe probe_;
+    LoadResend load_resend_;
     std::vector<routing::Fingerprint> owners_;  // for the next message
     std::vector<std::uint64_t> tenants_;
     std::vector<std::uint8_t> out_;
@@ -247,9 +244,6 @@ class Session {
     std::optional<ClaimStore::Check> suspect_;  // our entries of a bucket before its repair
     std::uint64_t next_check_ms_ = 0;  // earliest time of the next check caused by this peer's rows
     std::uint64_t next_root_ms_ = 0;   // earliest time of the next send_root_again()
-    std::uint64_t next_loads_ms_ = 0;  // earliest time of the next resend of all loads
-    std::optional<ClaimStore::ReaderNumber> load_reader_;  // of the resend in progress
-    Position loads_to_;                                    // our position at its start
     // The peer's rows of routers that are not alive and have no claims here. Releases before 1.5.0
     // compare those rows too, so `cluster check` passes there only if they get them back.
     std::map<RouterId, DigestRow> echoed_;

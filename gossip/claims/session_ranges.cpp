@@ -282,4 +282,22 @@ void Session::take_abort(const RangeAbort& abort, std::uint64_t now_ms) {
     }
 }
 
+void Session::take(const LoadUpdate& update, std::uint64_t /*now_ms*/) {
+    for (const auto& [agent, load] : update.loads) {
+        state_.store.set_load(peer_, update.generation, agent, load);
+    }
+    for (Pulling& pull : pulls_) {
+        pull.has_missed_loads = pull.has_missed_loads || pull.router == peer_;
+    }
+}
+
+// Call this when a range or a part of it has been applied. A third router's loads may be out of
+// date. Without a session, the owner resends its loads when the next one starts.
+void Session::ask_for_loads(const Pulling& pull) {
+    Session* const owner = state_.session_of(pull.router);
+    if (owner != nullptr && (owner != this || pull.has_missed_loads)) {
+        owner->send(LoadsAsk{});
+    }
+}
+
 }  // namespace posthaste::gossip::claims

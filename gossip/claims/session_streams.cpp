@@ -97,7 +97,12 @@ void Session::pump(std::uint64_t now_ms) {
         }
         allowance_ -= static_cast<std::int64_t>(out_.size() - before);
     }
-    resend_some_loads(now_ms);
+    // Only into an empty buffer, so that a resend never makes the plane skip new loads.
+    if (waiting() == 0 && streams_.empty()) {
+        if (auto update = load_resend_.next(pushed_, now_ms)) {
+            send(std::move(*update));
+        }
+    }
 }
 
 // True: the stream has ended, completely or by an abort.
@@ -197,6 +202,15 @@ void Session::make_push(const DigestRow& row, PlaneState::PushFrame& made) {
         made.bytes = encode(message, state_.cluster);
         made.tenants = tenants_frame(message);
     }
+}
+
+void Session::take(const LoadsAsk& /*request*/, std::uint64_t /*now_ms*/) {
+    resend_loads();
+}
+
+void Session::resend_loads() {
+    load_resend_.request();
+    want_timer();
 }
 
 }  // namespace posthaste::gossip::claims
