@@ -317,6 +317,7 @@ router_lib = static_library(
     'identity/identity_module.cpp',
     'memory/memory_guard.cpp',
     'memory/process_memory.cpp',
+    'memory/spare_address_space.cpp',
     'monitoring/http_service.cpp',
     'monitoring/advice_module.cpp',
     'monitoring/cycles_module.cpp',
@@ -392,6 +393,7 @@ router = declare_dependency(link_with: [router_lib, selftest_load_lib], dependen
 posthaste = executable(
   'posthaste',
   ['main.cpp', 'reference.cpp', 'router_process.cpp', 'small_process.cpp'],
+  sanitized ? [] : 'memory/mmap_retry.cpp',  # a sanitizer replaces mmap() and the allocator
   cpp_args: keep_assertions,
   dependencies: router,
   install: true,

@@ -2,7 +2,6 @@
 #include "controlplane/memory/memory_guard.h"
 
 #include <pthread.h>
-#include <sys/mman.h>
 
 #include <algorithm>
 #include <chrono>
@@ -12,6 +11,7 @@
 #include "controlplane/memory/machine_memory.h"
 #include "controlplane/memory/memory_caps.h"
 #include "controlplane/memory/process_memory.h"
+#include "controlplane/memory/spare_address_space.h"
 
 namespace posthaste::controlplane {
 
@@ -19,37 +19,32 @@ namespace {
 
 constexpr std::uint64_t kPlenty = std::uint64_t{4} << 30;  // more than any reserve
 
-// Address space that nothing uses. It takes no physical memory.
-std::atomic<void*> spare{nullptr};
-
-bool keep_spare() {
-    if (spare.load() != nullptr) {
-        return true;
-    }
-    void* const kept = mmap(nullptr,
-                            MemoryGuard::kReserve,
-                            PROT_READ | PROT_WRITE,
-                            MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE,
-                            -1,
-                            0);
-    spare.store(kept == MAP_FAILED ? nullptr : kept);
-    return kept != MAP_FAILED;
-}
-
 // The allocation is tried again after it. Any thread may call it.
-void release_spare() {
-    void* const kept = spare.exchange(nullptr);
-    if (kept == nullptr) {
+void handle_failed_new() {
+    if (!release_spare()) {
         throw std::bad_alloc();
     }
-    munmap(kept, MemoryGuard::kReserve);
+}
+
+// The limits on this process and the machine's memory, as if the process held the spare.
+std::vector<MemoryCap> read_caps_with_spare() {
+    std::vector<MemoryCap> caps = read_memory_caps();
+    for (MemoryCap& cap : caps) {
+        if (cap.counts != MemoryCap::Counts::memory && !holds_spare()) {
+            cap.available -= std::min<std::uint64_t>(cap.available, kSpareBytes);
+        }
+    }
+    if (const auto available = read_available("/proc/meminfo")) {
+        caps.push_back({.name = "the memory of this machine", .available = *available});
+    }
+    return caps;
 }
 
 }  // namespace
 
 MemoryGuard::MemoryGuard(std::chrono::milliseconds period) : period_(period) {
     keep_spare();
-    std::set_new_handler(release_spare);
+    std::set_new_handler(handle_failed_new);
     for (const MemoryCap& cap : read_memory_caps()) {
         if (cap.counts == MemoryCap::Counts::memory) {
             reserve_ = std::min(reserve_, cap.available / 4);
@@ -62,9 +57,7 @@ MemoryGuard::~MemoryGuard() {
     thread_.request_stop();
     thread_.join();
     std::set_new_handler(nullptr);
-    if (void* const kept = spare.exchange(nullptr); kept != nullptr) {
-        munmap(kept, kReserve);
-    }
+    release_spare();
 }
 
 std::string MemoryGuard::cause() const {
@@ -84,10 +77,7 @@ void MemoryGuard::run(const std::stop_token& stop) {
 }
 
 void MemoryGuard::measure() {
-    std::vector<MemoryCap> caps = read_memory_caps();
-    if (const auto available = read_available("/proc/meminfo")) {
-        caps.push_back({.name = "the memory of this machine", .available = *available});
-    }
+    const std::vector<MemoryCap> caps = read_caps_with_spare();
     const auto least = std::ranges::min_element(caps, {}, &MemoryCap::available);
     if (!low() && (least == caps.end() || least->available >= kPlenty) && keep_spare()) {
         return;
@@ -97,6 +87,7 @@ void MemoryGuard::measure() {
     const std::uint64_t needed = low() ? reserve + reserve / 4 : reserve;
     const bool enough = (least == caps.end() || least->available >= needed) && keep_spare();
     if (!enough && !low()) {
+        release_spare();  // for stacks and new threads, whose mappings nothing can retry
         const std::scoped_lock lock(mutex_);
         cause_ = least == caps.end()
                      ? "memory is low"

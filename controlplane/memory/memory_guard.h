@@ -2,8 +2,8 @@
 // MemoryGuard: tells when memory runs out, early enough to refuse registrations.
 //
 // A thread compares what is left, of the machine and of the limits on this process, with a reserve.
-// The reserve covers the largest table that grows at once. If an allocation fails all the same,
-// address space that is kept for this case is released, and the allocation is tried again.
+// The reserve covers the largest table that grows at once. The spare address space is released
+// once memory is low, or when an allocation fails before that, which is then tried again.
 #pragma once
 
 #include <atomic>
