@@ -1,14 +1,18 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Pub/sub returns to normal after a fault, also near a rate limit or the capacity of an uplink."""
 import contextlib
+import struct
 
 import pytest
 
+from frames import HEADER, read_tlvs
 from sim.clients.feeds import Audience
 from sim.clients.mixes import FIRST_SEED
-from sim.clients.wire import QUERY, TO_ALL, payload_of
+from sim.clients.policies import Policies
+from sim.clients.wire import FRAGMENT, QUERY, TO_ALL, flags_of, payload_of
 
 RATE_LIMITED = 8
+TLV_FRAGMENT = 2
 CAPACITY = {"limit": 100, "uplink": 190}  # messages of 200 bytes per second
 
 
@@ -273,3 +277,26 @@ def test_a_subscriber_that_is_deregistering_delivers_no_duplicate(cores):
         subscriber.carry_down(0, frames[0])
         world.clock.run(1)
         assert subscriber.taken == 1
+
+
+@pytest.mark.parametrize("restarts", [1, 2, 3])
+def test_a_long_message_arrives_although_routers_repeatedly_lose_its_scan(world, restarts):
+    policies = Policies(world.cluster)
+    world.begin(2)
+    reloaded_at = {}  # by fragment count, which rises with each restart
+
+    def lose_last_fragment_until_reloaded(frame):
+        if not flags_of(frame) & FRAGMENT:
+            return False
+        tlvs = dict(read_tlvs(frame[HEADER.size:len(frame) - len(payload_of(frame))]))
+        index, count = struct.unpack("!HH", tlvs[TLV_FRAGMENT])
+        if index + 1 < count:
+            return False
+        if count not in reloaded_at and len(reloaded_at) < restarts:
+            reloaded_at[count] = world.clock.now + 0.025
+            policies.reload()
+        return world.clock.now < reloaded_at.get(count, 0)
+    world.script.lose = lose_last_fragment_until_reloaded
+    world.sender.send([100, 3_000, 100])
+    assert world.seconds_until_all_have_all() < 1
+    assert len(reloaded_at) == restarts

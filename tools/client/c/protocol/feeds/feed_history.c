@@ -290,6 +290,13 @@ void history_refragment(ph_core* core, struct feed* feed, uint64_t position) {
     }
 }
 
+bool history_may_refragment_soon(const struct feed* feed, uint64_t position, uint64_t now) {
+    const struct bundle* const bundle = history_seek(feed, position).bundle;
+    /* Errors are ignored for kRefragmentation. Allow as long again for the next one to arrive. */
+    return bundle->refragmentations != 0 && bundle->refragmentations < REFRAGMENTATIONS_MAX &&
+           now < bundle->fragmented_at + 2 * kRefragmentation;
+}
+
 static bool grow_history(struct feed* feed) {
     const size_t size = max_u64(2 * feed->history_size, 4);
     struct sent* const grown = malloc(size * sizeof *grown);

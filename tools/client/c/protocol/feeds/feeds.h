@@ -105,6 +105,9 @@ bool history_is_fragmented(const ph_core* core, const struct feed* feed, uint64_
  * again from its start. Sends only the first fragment: its new fragment count makes all subscribers
  * restart reassembly and request the rest. */
 void history_refragment(ph_core* core, struct feed* feed, uint64_t position);
+/* Whether the message was refragmented so recently that a router may be refusing it again, while
+ * history_refragment() still ignores that as a late error. */
+bool history_may_refragment_soon(const struct feed* feed, uint64_t position, uint64_t now);
 /* Marks the message at `position` as REJECTED (a policy drops it) or SUSPECT (retransmit it outside
  * of batches). SUSPECT also applies to the later messages of its frame. */
 void history_mark(const struct feed* feed, uint64_t position, uint8_t mark);
