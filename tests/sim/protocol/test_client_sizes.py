@@ -2,6 +2,7 @@
 """Cores find the size of datagrams that a path takes, in virtual time."""
 import pytest
 
+from sim.clients.calls import Call
 from sim.clients.history import History
 from sim.clients.mixes import HISTORIES, seeds_in_parts
 from sim.protocol.test_client_simulation import maker_of_scenes  # noqa: F401  (a fixture)
@@ -23,6 +24,21 @@ def test_requests_and_answers_pass_a_black_hole(scenes, size, way, length):
     assert scene.seconds("job", length, answer_size=length) < 1.5
     assert scene.seconds("job", length, answer_size=length) < 0.5
     assert len(scene.providers[0].received) == 2
+
+
+@pytest.mark.parametrize("scenes", [("c", "c")], indirect=True)
+@pytest.mark.parametrize("callers", [5, 30])
+def test_replies_to_many_callers_pass_a_black_hole_while_the_rtt_rises(scenes, callers):
+    scene = scenes()
+    provider = scene.providers[0]
+    others = [scene.start("c") for _ in range(callers)]
+    scene.clock.run(3)
+    provider.up.delay = 0.1  # which looks like a queue, so the provider sends fewer probes
+    scene.clock.run(3)
+    narrow(provider, 1_272, ["up"])
+    calls = [each.call(Call("job", answer_size=1_300, timeout=8)) for each in others]
+    scene.settle()
+    assert [call.outcome for call in calls] == ["ok"] * callers
 
 
 def test_packs_streams_and_headers_pass_a_black_hole_that_opens_later(scenes):
