@@ -222,6 +222,24 @@ def test_an_agent_leaves_a_cut_off_router_for_one_that_it_has_not_just_lost(buil
             assert agent.id in site.routers[3].agents()
 
 
+@pytest.mark.parametrize("seconds", [0.0, 0.2, 0.6])
+def test_a_draining_provider_leaves_a_cut_off_router_to_deliver_its_reply(build, seconds):
+    with opened(build, 1, Scenario()) as (site, agents):
+        site.start()
+        provider = agents.guest("provider", R2, R3, capability="a/work", slots=1, duration=1.0)
+        caller = agents.guest("caller", R1).opened()
+        agents.clock.let_pass(4)
+        call = caller.call("request", "a/work", timeout=5.0)
+        agents.clock.wait_until(lambda: call.arrivals, pause=0.01)
+        with site.faults.cut(2, "fabric"):
+            agents.clock.let_pass(seconds)
+            provider.process.send_signal(signal.SIGTERM)
+            agents.clock.wait_until(lambda: call.outcome and not provider.runs, pause=0.1)
+        assert (call.outcome, len(call.arrivals)) == ("ok", 1)
+        agents.clock.let_pass(2)
+        assert not any(provider.id in router.agents() for router in site.routers.values())
+
+
 @pytest.mark.parametrize("departure", ["stop", "cut_power"])
 def test_failure_detection_awaits_no_confirmation_from_a_departed_member(build, departure):
     with opened(build, 1, Scenario(routers=4)) as (site, agents):

@@ -426,10 +426,16 @@ static void next_router(ph_core* core, bool may_be_slow, uint64_t now) {
     ask_next(core, 0, now);
 }
 
+/* A draining agent stays with its router, unless that is cut off: its callers still wait for its
+ * replies and refusals. */
+static bool may_move(const ph_core* core) {
+    return !core->offers.draining || core->registration.router_checks.condition == CUT_OFF;
+}
+
 static void begin_router_check(ph_core* core, enum condition condition, bool urgent, uint64_t now) {
     struct registration* const r = &core->registration;
     const unsigned router = router_check_choose(core, condition, urgent, now);
-    if (router != r->joined && !core->offers.draining && !r->retry_after.waits) {
+    if (router != r->joined && may_move(core) && !r->retry_after.waits) {
         r->router = router;
         r->is_checking = r->moving = true;
         ++r->moves;
@@ -463,7 +469,7 @@ static void take_hello_response(ph_core* core, const struct frame* frame, uint64
         changed(core, PH_ENDED, PH_OK);
         return;
     }
-    if (frame->type != TYPE_COOKIE || core->offers.draining ||
+    if (frame->type != TYPE_COOKIE || !may_move(core) ||
         !router_check_is_better(&r->router_checks, condition_in(frame, CONDITION_UNKNOWN)) ||
         router_check_see_queue_drain(r, now)) {
         give_up_router_check(core, retry_at_of(core, frame, now), now);
