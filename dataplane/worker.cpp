@@ -46,16 +46,14 @@ constexpr unsigned kShedBurstsMax = 16;   // for each burst that is forwarded
 constexpr std::uint64_t kWorkerStallMs = 500;  // agents and routers fail over later than that
 constexpr std::uint64_t kStaleQueueMs = 100;   // to read the old frames of a queue that stays busy
 
-// During a stall, the sender may have given such a message to a provider through another router.
-// A provider that has registered since would start it again. A relayed message goes to a provider
-// of this router, which the sender's search includes.
-LaneMask acknowledged_anycast(const Burst& burst) noexcept {
-    constexpr auto kToAny = static_cast<std::uint8_t>(routing::Addressing::capability_any);
+// During a stall, the sender may have delivered such a message through another router. A provider
+// that has registered since, or a new process of the receiver, would start it again. A relayed
+// message goes to an agent of this router, which the sender's search includes.
+LaneMask acknowledged_from_agents(const Burst& burst) noexcept {
     LaneMask lanes;
     for (const unsigned lane : burst.live) {
         const routing::WireHeader* const header = apparent_message(*burst.frame[lane]);
-        if (header != nullptr && header->addressing() == kToAny &&
-            routing::sender_can_resend(header->flags) &&
+        if (header != nullptr && routing::sender_can_resend(header->flags) &&
             (header->flags & routing::flag::relayed) == 0) {
             lanes.set(lane);
         }
@@ -404,7 +402,7 @@ void Worker::forward(const ForwardingState& forwarding, StageTimer& timer) noexc
     stale_ = LaneMask();
     if (burst_.origin == Origin::received) [[likely]] {
         if (options_.detects_stalls && follows_stall(read_tsc())) [[unlikely]] {
-            stale_ = acknowledged_anycast(burst_);
+            stale_ = acknowledged_from_agents(burst_);
             burst_.live = burst_.live - stale_;  // they bypass the fast path
         }
         fast_path_.run(burst_, tables);
