@@ -6,7 +6,7 @@ import pytest
 
 from history.agents import NAT
 from lab.site import R1, R2, R3, SHARED
-from sim.sites.agents import Traffic
+from sim.sites.agents import Repeat, Traffic
 from sim.sites.replication import rows_of
 from sim.sites.run import opened, run
 from sim.sites.scenario import DISTANT_HOST, Scenario
@@ -240,6 +240,29 @@ def test_a_draining_provider_leaves_a_cut_off_router_to_deliver_its_reply(build,
         assert not any(provider.id in router.agents() for router in site.routers.values())
 
 
+@pytest.mark.parametrize("seconds, outcome", [(10, "ok"), (25, "failed")])
+def test_a_request_without_retries_ends_soon_after_its_provider_closes_in_a_partition(
+        build, seconds, outcome):
+    """The provider waits up to 15 s to refuse the request. After that, nobody knows its fate."""
+    with opened(build, 1, Scenario(routers=2)) as (site, agents):
+        site.start()
+        provider = agents.guest("provider", R2, capability="a/work", slots=1, duration=0.01)
+        caller = agents.guest("caller", R1)
+        turn = Traffic("request", ["a/work"], 0.01, conversations=(1,), turns=1, timeout=120.0,
+                       repeat=Repeat.NEVER)
+        agents.clock.let_pass(3)
+        caller.add(turn)
+        agents.clock.let_pass(0.5)
+        agents.guest("provider", R1, capability="a/work").opened()
+        with site.faults.cut(2, "fabric"):
+            caller.add(turn)
+            agents.clock.let_pass(2)
+            provider.process.send_signal(signal.SIGTERM)
+            agents.clock.let_pass(seconds)
+        agents.clock.let_pass(5)
+        assert [call.outcome for call in caller.calls] == ["ok", outcome]
+
+
 @pytest.mark.parametrize("departure", ["stop", "cut_power"])
 def test_failure_detection_awaits_no_confirmation_from_a_departed_member(build, departure):
     with opened(build, 1, Scenario(routers=4)) as (site, agents):
@@ -327,6 +350,20 @@ def test_a_distant_provider_that_closes_strands_no_request(build):
             agents.clock.let_pass(0.23)
         agents.clock.let_pass(9)
         assert {(call.outcome, len(call.arrivals)) for call in caller.calls} == {("ok", 1)}
+
+
+def test_a_request_queued_at_a_paused_router_reaches_no_later_process_of_an_agent(build):
+    with opened(build, 1, Scenario()) as (site, agents):
+        site.start()
+        provider, caller = agents.guest("provider", R3), agents.guest("caller", R1, R2)
+        agents.clock.let_pass(4)
+        with site.faults.pause(1):
+            calls = [caller.call("request", provider.name) for _ in range(10)]
+            agents.clock.let_pass(3)
+            agents.restart(provider.name)
+            agents.clock.let_pass(1)
+        agents.clock.let_pass(1)
+        assert [(call.outcome, len(call.arrivals)) for call in calls] == [("ok", 1)] * 10
 
 
 def test_a_request_queued_at_a_paused_router_reaches_no_later_provider(build):

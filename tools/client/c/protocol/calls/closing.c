@@ -105,7 +105,8 @@ static uint64_t linger_for_ordered(ph_core* core) {
 
 /* Pings a draining provider's callers before it exits, and waits for their ACKs. A caller withholds
  * its ACK while it has a request that this provider must still refuse. The wait restarts while the
- * agent has no router. Returns when to check again, or 0 once the wait is over. */
+ * agent has no router, or one that is cut off. Returns when to check again, or 0 once the wait is
+ * over. */
 static uint64_t await_closing_pings(ph_core* core) {
     struct ending* const end = &core->end;
     if (!core->offers.draining || core->ended || !will_deregister(core)) {
@@ -116,7 +117,7 @@ static uint64_t await_closing_pings(ph_core* core) {
         closing_pings_send(core);
         return closing_pings_are_pending(core) ? core->now : 0;
     }
-    if (core->registration.state == PH_LOST) {
+    if (core->registration.state == PH_LOST || core->registration.reachability.is_cut_off) {
         end->pings_until = core->now + kPingWait;
     }
     return core->now < end->pings_until && closing_pings_are_pending(core) ? end->pings_until : 0;

@@ -16,9 +16,10 @@ static const uint64_t kAskAgainMin = 50 * MS, kAskAgainMax = 1000 * MS;
 static const uint64_t kVerdictLasts = 3000 * MS;
 
 /* Whether the delivery needs to know for sure that its provider is gone. A request that is never
- * retried may fail on a mere suspicion, since no other provider will run it. */
+ * retried may fail on a mere suspicion, since no other provider will run it. It does wait for a
+ * provider that fell silent first (`lapsed`), so only the router's verdict can end that wait. */
 static bool depends_on_provider(const struct delivery* delivery) {
-    if (is_probe(delivery) || delivery->retry_policy == PH_NEVER) {
+    if (is_probe(delivery) || (delivery->retry_policy == PH_NEVER && !delivery->path->lapsed)) {
         return delivery->role == ROLE_STATUS_PROBE;
     }
     return delivery->state == ACCEPTED ||
