@@ -15,6 +15,7 @@ READY = {"posthaste --listen": "show agents", ".ini ": "ready: ", " serve ": "re
          "posthaste-link connect": "listening on ", "posthaste-gate --": " answers",
          "PORT=": "listening on port"}
 RELOADED = "reloaded the certificates"
+TO_JOURNAL = ">>~/journal.txt 2>&1"
 # The home folder looks like a checkout. Its programs are built already.
 SET_UP = """mount -t tmpfs none /run
 export XDG_RUNTIME_DIR=/run/user && mkdir -m 700 /run/user
@@ -76,13 +77,16 @@ class Terminal:
 
 class Server(Terminal):
     """It stands in for the package: its folders lie below the home folder, and `systemctl` starts
-    and stops a process of root. tests/appliance runs the real service."""
+    and stops a process of root. Services log to the file `journal`, so their lines never mix with
+    the output of a command. tests/appliance runs the real service."""
 
     INI = "/etc/posthaste/posthaste.ini"
 
     def __init__(self, lab: Laboratory, name: str) -> None:
         super().__init__(lab, name)
         self.serves = False
+        self.journal = self.home / "journal.txt"
+        self.journal.touch()
         self.install()
         self.run("mkdir -p /etc/posthaste /etc/posthaste-gate /var/lib/posthaste /run/posthaste")
 
@@ -94,18 +98,31 @@ class Server(Terminal):
         (self.home / path.lstrip("/")).write_text(self.localised(text))
 
     def run(self, command: str, status: int | None = 0, ready: str = "") -> str:
+        """For `systemctl`, it returns the service's new log lines."""
         if command == "systemctl enable --now posthaste-gate":
-            return self.type(". /etc/posthaste-gate/gate.conf\n"
-                             "posthaste-gate --cert $CERT --key $KEY $ARGUMENTS &\ngate=$!")
+            self.run(". /etc/posthaste-gate/gate.conf")
+            return self._until_logged(
+                f"posthaste-gate --cert $CERT --key $KEY $ARGUMENTS {TO_JOURNAL} & gate=$!",
+                READY["posthaste-gate --"])
         if command == "systemctl reload posthaste-gate":
-            count = self.log.read_text().count(RELOADED)
-            self.run("kill -HUP $gate")
-            wait_until(lambda: self.log.read_text().count(RELOADED) > count, 120, RELOADED)
-            return ""
+            return self._until_logged("kill -HUP $gate", RELOADED)
         if not (verb := re.fullmatch("systemctl (start|stop|restart) posthaste", command)):
             return super().run(self.localised(command), status, ready)
-        output = self.run("kill $service && wait $service") if self.serves else ""
+        output = self._until_logged("kill $service && wait $service", "") if self.serves else ""
         self.serves = verb[1] != "stop"
         if self.serves:
-            output += self.type(f"posthaste --check {self.INI}\nposthaste {self.INI} &\nservice=$!")
+            self.run(f"posthaste --check {self.INI}")
+            output += self._until_logged(f"posthaste {self.INI} {TO_JOURNAL} & service=$!",
+                                         READY[".ini "])
         return output
+
+    def _until_logged(self, command: str, line: str) -> str:
+        """Runs the command, waits for `line` in the journal, and returns the journal's new text."""
+        begin = self.journal.stat().st_size
+
+        def logged() -> str:
+            return self.journal.read_bytes()[begin:].decode(errors="replace")
+        self.run(command)
+        wait_until(lambda: re.search(rf"(?<!not ){line}", logged()), 120,
+                   lambda: f"{line!r} after {command}\n{logged()}")
+        return logged()

@@ -255,7 +255,7 @@ def test_gates_close_revoked_clients_and_prometheus_scrapes_everything(site):
         site.copy("crl.pem")
         for machine in reversed(site.all[:2]):
             machine.type(reload)
-        wait_until(lambda name=name: f"CN={name} is revoked" in first.log.read_text())
+        wait_until(lambda name=name: f"CN={name} is revoked" in first.journal.read_text())
         first.run(request.replace("laptop", name).strip(), status=1)
         site.started.remove(clients[name])
         clients[name].kill()
