@@ -37,6 +37,24 @@ def test_a_fragmented_message_survives_a_slow_first_query(world):
     assert world.frames["status"] < 3 * 10
 
 
+@pytest.mark.parametrize("seconds", [1, 2.5, 4])
+def test_a_closing_publisher_repairs_a_gap_after_a_slow_first_query(world, seconds):
+    delay_queries(world.begin(2), seconds)
+    lossy, sender = world.listeners[0], world.sender
+    lossy.down.cut = True
+    sender.send([8])
+    world.clock.run(0.01)
+    lossy.down.cut = False
+    world.clock.after(seconds - 0.02, setattr, lossy.down, "cut", True)  # for the first repairs
+    world.clock.after(seconds + 0.3, setattr, lossy.down, "cut", False)
+    sender.send([8])
+    sender.core.finish(60, world.clock.now)
+    sender.send([])
+    assert world.clock.run(10, sender.core.has_ended)
+    world.clock.run(0.1)
+    assert lossy.has_all(sender)
+
+
 def test_a_subscriber_waits_longer_while_its_router_loses_heartbeats(world):
     delay_queries(world.begin(3), 10)
     world.sender.send([100_000])

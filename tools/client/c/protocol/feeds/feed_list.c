@@ -223,6 +223,15 @@ static uint64_t expected_back_by(const struct feed* feed, const struct subscribe
 
 static void take_available(ph_core* core, struct feed* feed, struct member* member) {
     const uint64_t now = core->now;
+    /* A subscriber gets no retransmissions until it is first listed, so it is not to blame for its
+     * lack of progress so far. */
+    if (!member->was_listed && member->stuck != 0) {
+        member->stuck = member->wait = 0;
+        if (member->state == LEFT_BEHIND && member->debt < LEAVE_BEHIND_MS * MS / 2) {
+            member->state = KEEPS_UP;
+            member->lead = BYPASSED;
+        }
+    }
     if (!member->was_listed || member->absent_at != NEVER) {
         if (feed->has_list) {
             status_plan(core, feed, member, STATUS_NEW_MEMBER);
