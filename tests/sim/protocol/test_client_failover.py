@@ -130,3 +130,18 @@ def test_an_agent_does_not_take_requests_for_the_previous_user_of_its_port(core,
         call = scene.ask(previous.id if to_id else "job", size=size, timeout=1)
         scene.settle()
         assert not call.begun and call.outcome != "ok"
+
+
+@pytest.mark.parametrize("turns", [1, 4])
+@pytest.mark.parametrize("delay", [0.001, 0.1])
+def test_turns_without_retries_move_on_if_their_provider_has_left_unnoticed(core, delay, turns):
+    with contextlib.closing(Scene({"c": core}, ("c", "c")).begin(2, delay=delay)) as scene:
+        first = scene.await_begun(scene.ask(conversation=1, repeat="never"))
+        scene.settle()
+        scene.script.lose = lambda frame: True
+        first.later(0, lambda: first.core.end(scene.clock.now))
+        scene.clock.run(0.5)
+        scene.script.lose = lambda frame: False
+        calls = [scene.ask(conversation=1, repeat="never") for _ in range(turns)]
+        scene.settle()
+        assert [(call.outcome, len(call.begun)) for call in calls] == [("ok", 1)] * turns

@@ -68,10 +68,33 @@ static void fail_waiting(ph_core* core, struct sequence* sequence, ph_error code
     }
 }
 
+/* Whether the message was sent less than one RTO ago, so that a router's error may still prove that
+ * it was not delivered. */
+static bool awaits_error(const ph_core* core, const struct delivery* delivery) {
+    return delivery->state == SENDING && delivery->copies.open != 0 &&
+           core->now < delivery->copies.first_at + path_timeout(core, delivery->path);
+}
+
+/* Whether moving the messages away from their provider now would fail one that such an error would
+ * allow to move. The others must wait with it, since a conversation moves as a whole. */
+static bool must_postpone_move(const ph_core* core, const struct path* path) {
+    for (const struct link* at = path->deliveries.next; at != &path->deliveries; at = at->next) {
+        const struct delivery* const each = CONTAINER_OF(at, struct delivery, route.in_path);
+        if (is_direct(each) && is_for_any(each) && !is_probe(each) && !is_retryable(each) &&
+            awaits_error(core, each)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Handles a destination that does not exist: fails its deliveries, or moves them to another
  * provider. `sure` is false if the agent may still be running: its lease may merely have expired,
  * or the router may give the same error for an unreachable agent. */
 static void destination_missing(ph_core* core, struct path* path, ph_error code, bool sure) {
+    if (must_postpone_move(core, path)) {
+        return;
+    }
     struct link failed, moved;
     list_clear(&failed);
     list_clear(&moved);
@@ -91,10 +114,7 @@ static void destination_missing(ph_core* core, struct path* path, ph_error code,
         if (!chosen && !uncertain && delivery->route.absence == WAIT_IF_ABSENT) {
             continue;
         }
-        if (!chosen && delivery->state == SENDING && delivery->copies.open != 0 &&
-            core->now < delivery->copies.first_at + path_timeout(core, path)) {
-            /* Sent less than one RTO ago: wait for the router's error about this message, which
-             * will prove that it was not delivered. */
+        if (!chosen && awaits_error(core, delivery)) {
             continue;
         }
         if (!is_direct(delivery) && uncertain) {
