@@ -93,11 +93,17 @@ class Replication:
                        for played in self._record.rounds[-10:]
                        for each in (kind.damage for kind in played.kinds))
 
+    def missing(self, number: int, owner: int, facts: set[Fact]) -> list[str]:
+        """Those of the facts that the owner still has, and the router lacks."""
+        routers = self._site.routers
+        return sorted(map(
+            str, (facts - View.of(routers[number]).known) & View.of(routers[owner]).own))
+
     def require(self, number: int, owner: int, facts: set[Fact]) -> None:
         """If the router reports no problem, it must have the facts that the owner still has."""
         router, other = self._site.routers.get(number), self._site.routers.get(owner)
         if router and other and router.answers and other.answers and says_ok(router):
-            missing = sorted(map(str, (facts - View.of(router).known) & View.of(other).own))
+            missing = self.missing(number, owner, facts)
             self._record.require(not missing or not says_ok(router), "replication",
                                  f"{router.name} is ready and healthy, but lacks {len(missing)} "
                                  f"facts of {other.name}, such as {missing[:1]}")

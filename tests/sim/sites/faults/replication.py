@@ -105,8 +105,9 @@ def overflow(table: str, site: VirtualSite, agents: VirtualProcesses) -> Fault:
                 topics.publish(EXTRA, within=2.0)
             agents.clock.let_pass(DEADLINE_SECONDS)
             rule.require(EXTRA, 1, facts)
-            said = site.routers[1].command("cluster", "check")
-            agents.record.require(said["result"] != "equal", "replication",
+            # Agents of an earlier round may have expired since, and left room for all.
+            is_equal = site.routers[1].command("cluster", "check")["result"] == "equal"
+            agents.record.require(not (is_equal and rule.missing(EXTRA, 1, facts)), "replication",
                                   f"cluster check passes while r{EXTRA} lacks {table}")
             early.settle(may_fail=table == "agents")  # only a route can lose its place
             late.settle(may_fail=True)
