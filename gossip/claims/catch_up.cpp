@@ -17,6 +17,7 @@ constexpr unsigned kRetryDoublings = 3;
 constexpr std::uint64_t kRefusedRecordsPerMs = 2;
 constexpr std::uint64_t kRetryMaxMs = 300'000;
 constexpr std::uint32_t kRoomGainedPart = 8;  // of the table; so much new room ends the wait
+constexpr std::uint64_t kSlowTransferMs = 1'000;
 
 }  // namespace
 
@@ -87,6 +88,10 @@ void CatchUp::drop_reached(std::map<RouterId, Lag>::iterator lag) {
     const Lag reached = behind;
     lags_.erase(lag);
     hear(router, reached.latest, reached.latest_ms);
+    // What changed during a slow transfer is not merely in transit.
+    if (const auto next = lags_.find(router); next != lags_.end() && reached.is_large) {
+        next->second.is_large |= reached.latest_ms >= reached.since_ms + kSlowTransferMs;
+    }
 }
 
 void CatchUp::note_refusal(RouterId router, std::uint64_t records, std::uint64_t now_ms) {

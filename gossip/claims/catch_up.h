@@ -18,7 +18,7 @@ class CatchUp {
         std::optional<Position> target{};  // nullopt: no peer has listed the keyspace yet
         Position latest{};                 // the next target
         std::uint64_t latest_ms = 0;
-        bool is_large = false;    // the whole keyspace, or a long delta, is missing
+        bool is_large = false;    // the whole keyspace is missing, or many or old changes
         bool is_delayed = false;  // the router's changes are queued on the link
         unsigned refusals = 0;    // consecutive ranges for which the store had no room
         std::uint64_t retry_ms = 0;

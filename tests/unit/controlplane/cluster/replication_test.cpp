@@ -109,6 +109,35 @@ TEST_F(replication, a_snapshot_completes_under_churn_even_if_the_table_has_no_un
     EXPECT_TRUE(has_caught_up());
 }
 
+TEST_F(replication, the_changes_made_during_a_slow_snapshot_are_part_of_its_lag) {
+    constexpr unsigned kStepsPerChange = 5;
+    add(600);
+    start(3);
+    link(1, 3);
+    group.pass(500);
+    group[2].set_member(PlaneGroup::id(1), gossip::claims::Membership::alive);
+    link(2, 3);
+    step(100);  // the snapshot comes from router 3, and news of the changes from their owner
+    step(100);
+    link(1, 2);
+    const auto has_large_lag = [this] {
+        const auto& lags = group[2].catch_up().lags();
+        return lags.contains(PlaneGroup::id(1)) && lags.at(PlaneGroup::id(1)).is_large;
+    };
+    unsigned steps = 0;
+    for (; has_large_lag() && steps < 3'000; ++steps) {
+        add(steps % kStepsPerChange == 0 ? 1 : 0);
+        group[3].on_timer(group.now_ms);
+        step(100);
+    }
+    EXPECT_GT(steps, 300U);
+    ASSERT_FALSE(has_large_lag());
+    const auto copy = group[2].store().row(PlaneGroup::id(1));
+    const auto own = group[1].store().row(PlaneGroup::id(1));
+    const std::uint64_t versions_per_second = 2 * 100 / kStepsPerChange;  // a claim and a list each
+    EXPECT_LT(own->at.version - copy->at.version, 2 * versions_per_second);
+}
+
 TEST_F(replication, a_long_outage_costs_what_was_missed_even_if_the_catching_up_is_interrupted) {
     for (const std::size_t router : {1U, 2U}) {
         start(router, 131'072);
