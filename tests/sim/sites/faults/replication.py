@@ -52,7 +52,10 @@ class Topics:
         """`may_fail`: the router lacks the subscribers' routes for longer than a close waits."""
         settle(self._agents, self.publishers, self.subscribers)
         for publisher in (each.recorded for each in self.publishers if may_fail):
-            if any(flush.error for flush in publisher.flushes):
+            # Routes that come very late find only the end of the history. A gap must be counted.
+            if any(flush.error or (flush.span.seconds > FLUSH_SECONDS
+                                   and publisher.calls[-1].arrivals)
+                   for flush in publisher.flushes):
                 self._agents.record.write("outage", publisher.name,
                                           self._agents.clock.now() - publisher.opening)
 
