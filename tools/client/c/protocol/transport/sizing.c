@@ -13,8 +13,8 @@
 enum {
     /* Retransmissions of frames longer than DATAGRAM_MIN that start a round of path MTU probes. */
     RETRANSMITS_BEFORE_PROBE = 2,
-    /* After this many, the round also starts while the uplink is congested. */
-    RETRANSMITS_BEFORE_FORCED_PROBE = 4,
+    /* The transmission of one message that starts such a round despite congestion. */
+    ATTEMPT_THAT_FORCES_PROBES = 6,
     /* Consecutive rounds that must lose their full-size probe before the datagram size is
      * lowered. */
     ROUNDS_LOST = 4,
@@ -202,12 +202,12 @@ static const uint64_t kHeard = 1000 * MS;
 static const uint64_t kRefused = 600 * MS;
 
 /* Whether congestion postpones the path's MTU probes. It allows one round per second for all paths
- * together, which alone would starve an agent with many peers behind a black hole. So a path that
- * keeps retransmitting is exempt: its probes add little to those retransmissions. */
-static bool must_postpone_probes(const ph_core* core, const struct sizing* sizing) {
+ * together, which alone would starve an agent with many peers behind a black hole. So a message
+ * that is lost again and again is exempt. Congestion rarely hits one message that often. */
+static bool must_postpone_probes(const ph_core* core, const struct delivery* delivery) {
     return (uplink_is_queued(core) || pacer_is_active(core)) &&
            core->now < core->deliveries.sized_at + kCheck &&
-           sizing->long_retransmits < RETRANSMITS_BEFORE_FORCED_PROBE;
+           delivery->copies.attempt < ATTEMPT_THAT_FORCES_PROBES;
 }
 
 void size_retransmitted(ph_core* core, const struct delivery* delivery, size_t size) {
@@ -228,7 +228,7 @@ void size_retransmitted(ph_core* core, const struct delivery* delivery, size_t s
     const unsigned retransmits =
         path_timeout(core, delivery->path) < kDistantRto ? RETRANSMITS_BEFORE_PROBE : 1;
     if (++sizing->long_retransmits >= retransmits && core->now >= sizing->probe_at &&
-        !must_postpone_probes(core, sizing)) {
+        !must_postpone_probes(core, delivery)) {
         core->deliveries.sized_at = core->now;
         probe(core, delivery->path, delivery);
     }
