@@ -280,9 +280,10 @@ def drops_on_a_detour_after_a_pause(build, seed):
         site.start()
         provider, caller = agents.guest("provider", R3), agents.guest("caller", R1)
         with site.faults.drop('iifname "f1" oifname "f3"'):
+            # Pings are not acknowledged, so the router does not refuse them after its pause.
+            caller.opened().add(Traffic("ping", (provider.name,), every=0.5))
             agents.clock.let_pass(4)
             with site.faults.pause(1):
-                caller.call("request", provider.name, 100, 60.0)
                 agents.clock.let_pass(12)
             agents.clock.let_pass(1)
         return site.routers[2].drops("foreign_router")
