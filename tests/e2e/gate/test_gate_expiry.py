@@ -117,6 +117,7 @@ def test_a_crl_expires_while_the_gate_runs_until_a_reload(host, lab):
     assert gate.metric("tls_expiry_timestamp_seconds", "client_crl") == PERIODS["valid"][1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("server, chain, status", [("expired", "valid", 503),
                                                    ("valid", "expired", 200)])
 def test_the_server_certificate_keeps_its_own_metric(host, lab, server, chain, status):
@@ -132,6 +133,7 @@ def test_the_server_certificate_keeps_its_own_metric(host, lab, server, chain, s
     run("promtool", "check", "metrics", input=metrics)
 
 
+@pytest.mark.slow
 def test_alerts_scale_with_the_lifetime(tmp_path):
     def case(values, alert):
         return {"interval": "1m",
