@@ -210,6 +210,7 @@ controlplane_lib = static_library(
     'site_address/kernel_thread.cpp',
     'site_address/netlink.cpp',
     'site_address/tun.cpp',
+    'store/buffered_wal.cpp',
     'store/database.cpp',
     'store/disk_state.cpp',
     'store/kept_sessions.cpp',

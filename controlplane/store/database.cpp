@@ -9,6 +9,7 @@
 #include <cstring>
 #include <filesystem>
 
+#include "controlplane/store/buffered_wal.h"
 #include "controlplane/store/store_file.h"
 
 namespace posthaste::controlplane {
@@ -238,7 +239,8 @@ tl::expected<Database, OpenError> open_database(const std::string& path,
     if (auto error = disk_error(path)) {
         return tl::unexpected(*error);
     }
-    auto database = open_handle(path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, nullptr, steps);
+    auto database =
+        open_handle(path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, buffered_wal_vfs(), steps);
     if (!database) {
         return database;
     }

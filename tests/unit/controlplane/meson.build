@@ -121,6 +121,7 @@ test(
       'site_address/kernel_packets_test.cpp',
       'site_address/bgp_sessions_test.cpp',
       'start_check_test.cpp',
+      'store/buffered_wal_test.cpp',
       'store/deferred_changes_test.cpp',
       'store/kept_sessions_test.cpp',
       'store/pending_acks_test.cpp',
