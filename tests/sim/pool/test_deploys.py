@@ -6,7 +6,7 @@ import pytest
 
 from sim.clients.calls import Call
 from sim.clients.mixes import HISTORIES, seeds_in_parts
-from sim.clients.wire import ATTEMPT, DEREGISTER, FRAGMENT, REPORT, flags_of
+from sim.clients.wire import ATTEMPT, DEREGISTER, FRAGMENT, PROBE, REPORT, flags_of, payload_of
 from sim.pool.replicas import JOB, RECALL, RECALLED, Pool, providers_of, signal_of
 
 
@@ -158,6 +158,32 @@ def test_an_idle_conversation_leaves_a_provider_that_has_drained(pool):
     pool.script.lose = lambda datagram: datagram[16:32] == old.id
     turn = pool.ask(0, conversation=7, repeat="never")
     assert pool.clock.run(1, lambda: new.received == [turn])
+
+
+@pytest.mark.parametrize("loses_notice", [False, True])
+def test_a_closing_provider_gets_no_new_turn_although_it_still_sends_acks(pool, loses_notice):
+    old = pool.add()
+    for conversation in (7, 8):
+        pool.ask(0, conversation=conversation)
+    pool.settle()
+    new = pool.add()
+    pool.caller.down.delay = 0.1
+    flags = []
+
+    def lose(datagram):
+        if datagram[32:48] != old.id:
+            return False
+        flags.append(flags_of(datagram))
+        return loses_notice and flags[-1] & REPORT and not any(payload_of(datagram)[:16])
+    pool.script.lose = lose
+    old.leave(handover=False)
+    assert pool.clock.run(5, lambda: any(each & PROBE for each in flags))
+    pool.ask(0, conversation=8)  # crosses the closing ping, and is refused
+    pool.clock.run(0.15)
+    pool.script.lose = lambda datagram: datagram[16:32] == old.id
+    turn = pool.ask(0, conversation=7, repeat="never")
+    pool.settle()
+    assert (turn.outcome, providers_of(turn)) == ("ok", [new])
 
 
 def test_a_provider_outlasts_the_request_for_which_a_probe_has_selected_it(pool):

@@ -50,6 +50,7 @@ bool closing_ping_accept(struct path* provider, uint64_t now) {
     /* Mark the closing provider as gone, so that later messages of its conversations go to another
      * provider. */
     path_set_gone(provider, true, now);
+    provider->queue.is_closing = true;
     const struct link* const all = &provider->deliveries;
     for (const struct link* at = all->next; at != all; at = at->next) {
         const struct delivery* const each = CONTAINER_OF(at, struct delivery, route.in_path);

@@ -102,8 +102,9 @@ void batch_group_dismiss_lead(ph_core* core, struct delivery* lead);
 /* Takes ownership of the delivery, and sends it or queues it behind the earlier messages of its
  * conversation. False: no memory. */
 bool delivery_start(ph_core* core, struct delivery* delivery);
-/* Whether an ordered conversation may switch providers: `provider` is gone, and none of the
- * conversation's messages is still pending there, where the next message could overtake it. */
+/* Whether an ordered conversation may switch providers: `provider` is gone or closing, and
+ * none of the conversation's messages is still pending there, where the next message could overtake
+ * it. */
 bool sequence_may_leave(const struct sequence* sequence, const struct path* provider);
 /* Sends the sequence's waiting messages, as far as ordering allows. */
 void sequence_advance(ph_core* core, struct sequence* sequence);

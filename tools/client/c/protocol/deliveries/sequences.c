@@ -65,7 +65,7 @@ static bool may_send_next(const struct sequence* sequence) {
 }
 
 bool sequence_may_leave(const struct sequence* sequence, const struct path* provider) {
-    if (!provider->gone || first_open(sequence) != NULL) {
+    if (!(provider->gone || provider->queue.is_closing) || first_open(sequence) != NULL) {
         return false;
     }
     const struct link* const all = &provider->deliveries;
