@@ -186,7 +186,7 @@ void RoutePlane::send_loads(std::uint64_t now_ms) {
     const Message message = LoadUpdate{state_.store.row(state_.store.self())->at.generation, loads};
     const auto frame = encode(message, state_.cluster);
     for (Session* const peer : state_.peers) {
-        if (peer->waiting() < state_.options.out_low) {
+        if (peer->has_spare_room()) {  // claims have priority
             peer->send_frame(kind_of(message), frame);
         } else {
             peer->resend_loads();

@@ -85,6 +85,11 @@ class Session {
 
     [[nodiscard]] std::size_t waiting() const noexcept { return out_.size() - out_start_; }
 
+    // Whether the output is well below the level at which pushes pause.
+    [[nodiscard]] bool has_spare_room() const noexcept {
+        return waiting() < state_.options.out_low / 2;
+    }
+
     // When the peer last sent anything.
     [[nodiscard]] std::uint64_t heard_ms() const noexcept { return heard_ms_; }
 

@@ -161,10 +161,18 @@ void Session::take(const RangeCommit& message, std::uint64_t now_ms) {
         return;
     }
     ask_for_loads(*pull);
-    state_.catch_up.note_progress(pull->router);
-    state_.behind.erase(number(pull->router));
-    state_.pulling.erase(number(pull->router));
+    const RouterId router = pull->router;
+    state_.catch_up.note_progress(router);
+    state_.behind.erase(number(router));
+    state_.pulling.erase(number(router));
     pulls_.erase(find_pull(message.id));
+    // Another range from a third router would again be out of date when it arrives. Only the owner
+    // follows its range with the later changes.
+    const auto lag = state_.catch_up.lags().find(router);
+    if (Session* const owner = state_.session_of(router);
+        owner != nullptr && owner != this && lag != state_.catch_up.lags().end()) {
+        owner->heard_of(router, Position(lag->second.latest), now_ms);
+    }
 }
 
 std::optional<Refusal> Session::commit(Pulling& pull,

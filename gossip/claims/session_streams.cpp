@@ -93,7 +93,7 @@ void Session::pump(std::uint64_t now_ms) {
             ++turn_;
         }
         if (out_.size() == before) {
-            break;  // the reader still seeks its start, and continues in the next call
+            break;  // the range seeks its start or awaits room, and continues in the next call
         }
         allowance_ -= static_cast<std::int64_t>(out_.size() - before);
     }
@@ -120,7 +120,12 @@ bool Session::send_some(Stream& stream) {
         stream.count += chunk.entries.size();
         send(chunk);
     }
-    if (outcome == ReadOutcome::more) {
+    // Pushes take over from a range of our keyspace, but pause while the buffer is full, and only a
+    // range keeps its withdrawals. So the range continues until the buffer has drained, unless
+    // other ranges refill it.
+    const bool awaits_room =
+        stream.router == state_.store.self() && streams_.size() == 1 && !has_spare_room();
+    if (outcome == ReadOutcome::more || awaits_room) {
         return false;
     }
     // Nothing can change between the last chunk and the commit.

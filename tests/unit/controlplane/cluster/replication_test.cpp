@@ -109,6 +109,68 @@ TEST_F(replication, a_snapshot_completes_under_churn_even_if_the_table_has_no_un
     EXPECT_TRUE(has_caught_up());
 }
 
+// Few withdrawals are kept, and the changes take a quarter of the link. The parameter is the number
+// of agents, which decides how full the last chunk of a snapshot leaves the sender's buffer.
+class replication_without_unused_room : public replication,
+                                        public testing::WithParamInterface<std::uint32_t> {
+  protected:
+    void SetUp() override {
+        for (const std::size_t router : {1U, 2U, 3U}) {
+            start(router, 2 * GetParam() + 100);
+        }
+        add(GetParam());
+    }
+
+    void churn(unsigned steps) {
+        for (; steps > 0; --steps) {
+            remove(steps % 2);
+            add(steps % 2);
+            group[3].on_timer(group.now_ms);
+            step(400);
+        }
+    }
+
+    [[nodiscard]] std::uint64_t versions_behind() {
+        const auto copy = group[2].store().row(PlaneGroup::id(1));
+        return group[1].store().row(PlaneGroup::id(1))->at.version - (copy ? copy->at.version : 0);
+    }
+};
+
+TEST_P(replication_without_unused_room, the_changes_follow_a_slow_snapshot_without_a_gap) {
+    link(1, 2);
+    churn(1'500);
+    EXPECT_EQ(group[2].counters().snapshots_published, 1U);
+    EXPECT_LT(versions_behind(), 20U);
+}
+
+TEST_P(replication_without_unused_room, an_outdated_snapshot_is_followed_by_one_from_the_owner) {
+    link(1, 3);
+    group.pass(500);
+    group[2].set_member(PlaneGroup::id(1), gossip::claims::Membership::alive);
+    link(2, 3);
+    churn(10);
+    link(1, 2);
+    churn(1'500);
+    EXPECT_EQ(group[2].counters().snapshots_published, 3U);  // one is of router 3's keyspace
+    EXPECT_LT(versions_behind(), 20U);
+}
+
+TEST_P(replication_without_unused_room, more_loads_than_the_link_carries_do_not_block_the_claims) {
+    link(1, 2);
+    for (std::uint16_t round = 0; round < 150; ++round) {
+        for (std::uint32_t agent = oldest; agent < next; ++agent) {
+            group[1].own().set_load(support::numbered_id(agent), {round, 0});
+        }
+        churn(10);
+    }
+    EXPECT_EQ(group[2].counters().snapshots_published, 1U);
+    EXPECT_LT(versions_behind(), 400U);  // 2 s
+}
+
+INSTANTIATE_TEST_SUITE_P(agents,
+                         replication_without_unused_room,
+                         testing::Values(1'000U, 1'300U, 1'600U));
+
 TEST_F(replication, the_changes_made_during_a_slow_snapshot_are_part_of_its_lag) {
     constexpr unsigned kStepsPerChange = 5;
     add(600);
