@@ -94,10 +94,12 @@ class Replication:
                        for each in (kind.damage for kind in played.kinds))
 
     def missing(self, number: int, owner: int, facts: set[Fact]) -> list[str]:
-        """Those of the facts that the owner still has, and the router lacks."""
+        """Those of the facts that the owner still has, and the router lacks. A listing is made in
+        slices, and a change between two of them can hide a row, so a second one must confirm it."""
         routers = self._site.routers
-        return sorted(map(
-            str, (facts - View.of(routers[number]).known) & View.of(routers[owner]).own))
+        if lacking := facts - View.of(routers[number]).known:
+            lacking -= View.of(routers[number]).known
+        return sorted(map(str, lacking & View.of(routers[owner]).own))
 
     def require(self, number: int, owner: int, facts: set[Fact]) -> None:
         """If the router reports no problem, it must have the facts that the owner still has."""
