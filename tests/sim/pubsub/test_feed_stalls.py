@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """While a feed is stalled, subscribers keep waiting for a live publisher, with little traffic."""
 import contextlib
+import itertools
 
 import pytest
 
@@ -53,6 +54,46 @@ def test_a_closing_publisher_repairs_a_gap_after_a_slow_first_query(world, secon
     assert world.clock.run(10, sender.core.has_ended)
     world.clock.run(0.1)
     assert lossy.has_all(sender)
+
+
+def close_after_a_loss(world, rtt):
+    """Returns the distant subscriber that loses the publisher's last message."""
+    lossy, sender = world.begin(2, delay=rtt / 2).listeners[0], world.sender
+    sender.send([8, 8])
+    world.clock.run(3)
+    lossy.down.cut = True
+    world.clock.after(0.01, setattr, lossy.down, "cut", False)
+    sender.send([8])
+    sender.core.finish(60, world.clock.now)
+    sender.send([])
+    return lossy
+
+
+@pytest.mark.parametrize("repairs_lost", [1, 3, 5])
+@pytest.mark.parametrize("rtt", [0.4, 0.8])
+def test_a_closing_publisher_waits_for_a_distant_subscriber_that_loses_repairs(
+        world, rtt, repairs_lost):
+    repairs = itertools.count(1)
+    world.script.lose = lambda frame: frame[5] == TO_PROVIDER and next(repairs) <= repairs_lost
+    lossy = close_after_a_loss(world, rtt)
+    assert world.clock.run(15, world.sender.core.has_ended)
+    assert next(repairs) > repairs_lost + 1 and lossy.has_all(world.sender)
+
+
+def test_a_subscriber_that_only_repeats_its_gaps_cannot_keep_a_publisher_open(world):
+    lossy, acks = close_after_a_loss(world, 0.4), []
+
+    def is_lost(frame):
+        if flags_of(frame) & REPORT and frame[32:48] == lossy.id:
+            acks.append(frame)
+            return True
+        return frame[5] == TO_PROVIDER
+    world.script.lose = is_lost
+    assert world.clock.run(2, lambda: acks)
+    for tenths in range(200):
+        world.clock.after(tenths / 10, world.cluster.send, lossy, 0, acks[0])
+    assert not world.clock.run(8, world.sender.core.has_ended)
+    assert world.clock.run(3, world.sender.core.has_ended)
 
 
 def test_a_subscriber_waits_longer_while_its_router_loses_heartbeats(world):

@@ -5,9 +5,6 @@
 #include "protocol/feeds/feeds.h"
 #include "protocol/transport/transport.h"
 
-/* Flush and close fail if subscribers have not confirmed all messages, and nothing has progressed
- * for this long. */
-static const uint64_t kConfirmWait = 10000 * MS;
 /* A closing publisher repeats its subscriber query for this long if the router says that its tables
  * may not have converged. Convergence usually takes 2.5 s. */
 static const uint64_t kConverge = 3500 * MS;
@@ -64,7 +61,7 @@ bool outcome_review(ph_core* core, struct feed* feed, struct awaited awaited, ui
     feed->confirmed = min_u64(feed->covered, awaited.from);
     const uint64_t closing_until = closing_waits_until(core, feed);
     const uint64_t until =
-        max_u64(feed->unconfirmed ? progress_at + kConfirmWait : 0, closing_until);
+        max_u64(feed->unconfirmed ? progress_at + CONFIRM_WAIT_MS * MS : 0, closing_until);
     const bool waits = core->now < until;
     const uint64_t list_at =
         next_list_at(core, feed, (waits && awaited.overdue) || core->now < closing_until);

@@ -57,6 +57,16 @@ static uint64_t ask_time(const ph_core* core,
     return max_u64(at, member->ask_at);
 }
 
+/* Whether the member may still catch up: it has made progress lately, or it keeps asking for
+ * retransmissions. With a long RTT, one lost retransmission can take longer than LEAVE_BEHIND_MS to
+ * repair, through no fault of the member. */
+static bool may_catch_up(const struct feed* feed, const struct member* member, uint64_t now) {
+    return member->stuck < LEAVE_BEHIND_MS * MS ||
+           (member->listed && member->gaps[0].until != 0 && member->receive_window != 0 &&
+            now < member->heard_at + LEAVE_BEHIND_MS * MS &&
+            now < max_u64(feed->sent_at, feed->progress_at) + CONFIRM_WAIT_MS * MS);
+}
+
 /* Polls the member if the time `at` has come and the budgets allow it. Returns whether it did. */
 static bool ask_when_due(
     ph_core* core, struct feed* feed, struct member* member, uint64_t at, struct review* review) {
@@ -79,7 +89,7 @@ static bool ask_when_due(
     status_ask(core, feed, member, 0);
     const bool is_urgent = member->listed && is_unconfirmed(feed, member)
                                ? feed->unsettled
-                               : member->stuck < LEAVE_BEHIND_MS * MS;
+                               : may_catch_up(feed, member, review->now);
     const uint64_t most = is_urgent ? POLL_MAX_MS * MS : kAskLaggardMax;
     member->wait = max_u64(min_u64(2 * member->wait, most), timeout_for(feed, member));
     status_plan(core, feed, member, STATUS_RETRY);
@@ -177,7 +187,7 @@ static void review_member(ph_core* core,
     feed->is_repairing |= lacks && is_live && member->receive_window != 0;
     if ((behind || member->must_respond) && (member->stuck < IDLE_TIMEOUT_MS * MS ||
                                              (member->listed && is_unconfirmed(feed, member)))) {
-        const bool expected = member->stuck < LEAVE_BEHIND_MS * MS && member->absent_at == NEVER;
+        const bool expected = may_catch_up(feed, member, review->now) && member->absent_at == NEVER;
         review->unsettled |= expected && lacks;
         if (ask_when_due(core, feed, member, ask_time(core, feed, member), review) &&
             (expected || !may_listen(feed, member)) && member->stuck >= QUIET_MS * MS) {

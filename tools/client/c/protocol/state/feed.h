@@ -423,6 +423,8 @@ enum {
     /* The publisher stops waiting for a subscriber (LEFT_BEHIND) that has made no progress for this
      * long, or has delayed the other subscribers for this long in total. */
     LEAVE_BEHIND_MS = 2000,
+    /* Flush and close stop waiting for subscribers if nothing has progressed for this long. */
+    CONFIRM_WAIT_MS = 10000,
     /* A subscriber may block the feed for this long before that counts as delaying the others
      * (member.debt). A longer queueing delay counts as congestion. */
     TOLERATED_MS = 50,
