@@ -36,9 +36,27 @@ def test_replies_to_many_callers_pass_a_black_hole_while_the_rtt_rises(scenes, c
     provider.up.delay = 0.1  # which looks like a queue, so the provider sends fewer probes
     scene.clock.run(3)
     narrow(provider, 1_272, ["up"])
-    calls = [each.call(Call("job", answer_size=1_300, timeout=8)) for each in others]
+    calls = [each.call(Call("job", answer_size=20_000, timeout=2.5)) for each in others]
     scene.settle()
     assert [call.outcome for call in calls] == ["ok"] * callers
+
+
+@pytest.mark.parametrize("scenes", [("c", "c")], indirect=True)
+@pytest.mark.parametrize("after", [3, 3.3, 3.7, 4.1])
+def test_a_reply_passes_a_black_hole_while_other_paths_use_up_the_probes(scenes, after):
+    scene = scenes()
+    caller, *others = [scene.start("c") for _ in range(21)]
+    scene.clock.run(3)
+    scene.providers[0].up.delay = 0.1
+    for each in others:
+        each.down.loss = 0.2
+        for turn in range(30):
+            each.later(turn / 3, each.call, Call("job", answer_size=1_300, timeout=30))
+    scene.clock.run(after)
+    narrow(caller, 1_272, ["down"])
+    call = caller.call(Call("job", answer_size=1_300, timeout=5))
+    scene.clock.run(6, lambda: call.outcome)
+    assert call.outcome == "ok"
 
 
 def test_packs_streams_and_headers_pass_a_black_hole_that_opens_later(scenes):

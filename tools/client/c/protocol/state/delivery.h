@@ -554,6 +554,7 @@ struct deliveries {
     uint64_t timeouts;     /* count of RTO expiries on all paths */
     unsigned new_losses;   /* frames lost in either direction since update_padding() reset this */
     uint64_t sized_at;     /* when a retransmission last started a round of path MTU probes */
+    uint64_t narrow_until; /* until then, other paths may share a black hole that probes found */
     unsigned round;        /* number of the latest round of path MTU probes */
     struct recent recent[RECENT];
     size_t recent_count;

@@ -202,11 +202,12 @@ static const uint64_t kHeard = 1000 * MS;
 static const uint64_t kRefused = 600 * MS;
 
 /* Whether congestion postpones the path's MTU probes. It allows one round per second for all paths
- * together, which alone would starve an agent with many peers behind a black hole. So a message
- * that is lost again and again is exempt. Congestion rarely hits one message that often. */
+ * together. That limit is lifted after probes have found a black hole, which other paths may share.
+ * A message that is lost again and again is exempt too: congestion rarely hits one that often. */
 static bool must_postpone_probes(const ph_core* core, const struct delivery* delivery) {
     return (uplink_is_queued(core) || pacer_is_active(core)) &&
            core->now < core->deliveries.sized_at + kCheck &&
+           core->now >= core->deliveries.narrow_until &&
            delivery->copies.attempt < ATTEMPT_THAT_FORCES_PROBES;
 }
 
@@ -271,6 +272,7 @@ static void end_round(ph_core* core, struct path* path, struct path* peer) {
         }
         size_lower(core, path, sizing->longest_probe);
         size_lower(core, peer, sizing->longest_probe);
+        core->deliveries.narrow_until = core->now + kRaise;
     }
     sizing->confirmed = true;
     sizing->rounds_lost = sizing->long_retransmits = 0;
