@@ -1,4 +1,4 @@
-# Three routers that form a cluster. They need a keyring: see tools/docs/sockets.md#compose.
+# Three routers that form a cluster. They need a keyring: see tools/docs/containers.md#compose.
 # Agents on this machine reach the routers at 127.0.0.1, on the UDP ports 4747, 4757 and 4767.
 
 x-router: &router

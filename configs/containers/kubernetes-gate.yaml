@@ -1,5 +1,5 @@
 # Two gates for the routers of kubernetes.yaml. They need a certificate: see
-# tools/docs/sockets.md#a-gate-in-a-container.
+# tools/docs/containers.md#a-gate-in-a-container.
 # Agents in the same namespace reach them at wss://posthaste-gate:4748.
 apiVersion: v1
 kind: Service

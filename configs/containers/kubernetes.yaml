@@ -1,4 +1,4 @@
-# Three routers that form a cluster. They need a keyring: see tools/docs/sockets.md#kubernetes.
+# Three routers that form a cluster. They need a keyring: see tools/docs/containers.md#kubernetes.
 # Agents in the same namespace reach a router by the name `posthaste-routers` or `posthaste`.
 apiVersion: v1
 kind: ConfigMap

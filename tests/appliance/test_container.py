@@ -115,12 +115,12 @@ def test_the_image_is_small_and_has_nothing_of_this_machine(image: pathlib.Path)
 
 def test_the_container_of_the_manual_serves_in_the_advised_memory(podman: Podman,
                                                                   image: pathlib.Path) -> None:
-    block, = code_blocks(MANUAL / "sockets.md", "a-container")
+    block, = code_blocks(MANUAL / "containers.md", "a-container")
     make, *start, show = block.splitlines()
     assert make == "sudo tools/container", "the fixture `image` runs it"
     (podman.folder / "build-container").mkdir()
     (podman.folder / "build-container/posthaste.tar").symlink_to(image)
-    megabytes, = re.findall(r"Give\sit\s(\d+)\sMB", (MANUAL / "sockets.md").read_text())
+    megabytes, = re.findall(r"Give\sit\s(\d+)\sMB", (MANUAL / "containers.md").read_text())
     shell(podman, "\n".join(start).replace("podman run", f"podman run --memory={megabytes}m"))
     wait_until(lambda: "ready: " in podman.log("posthaste"), 60.0, "the start", pause=0.5)
     assert re.search("edge +yes +yes", shell(podman, show))
@@ -182,7 +182,7 @@ def test_the_health_check_follows_the_router_and_sigterm_ends_it(
 def test_three_routers_of_the_compose_file(podman: Podman, measured: Measured) -> None:
     folder = shutil.copytree(EXAMPLES, podman.folder / "site",
                              ignore=shutil.ignore_patterns("secrets"))
-    block, = code_blocks(MANUAL / "sockets.md", "compose")
+    block, = code_blocks(MANUAL / "containers.md", "compose")
     assert re.search("result +equal", shell(podman, block, cwd=folder))
     routers = [f"site_router{number}_1" for number in (1, 2, 3)]
     await_cluster(podman, routers)
@@ -219,8 +219,8 @@ def test_the_gate_of_the_compose_file_follows_its_router(podman: Podman) -> None
                              ignore=shutil.ignore_patterns("secrets"))
     authority = Authority(folder)
     authority.issue("gate", "gate", "localhost")
-    routers, = code_blocks(MANUAL / "sockets.md", "compose")
-    gate, _ = code_blocks(MANUAL / "sockets.md", "a-gate-in-a-container")
+    routers, = code_blocks(MANUAL / "containers.md", "compose")
+    gate, _ = code_blocks(MANUAL / "containers.md", "a-gate-in-a-container")
     shell(podman, routers + gate, cwd=folder)
     await_success(podman, "healthcheck", "run", "gated_gate_1")
     assert_confined(podman, "gated_gate_1", "posthaste-gate")
@@ -252,7 +252,7 @@ def probe(podman: Podman, router: str, container: dict[str, Any], kind: str) -> 
 
 @pytest.fixture(name="routers")
 def kubernetes_routers(podman: Podman) -> Iterator[list[str]]:
-    block, = code_blocks(MANUAL / "sockets.md", "kubernetes")
+    block, = code_blocks(MANUAL / "containers.md", "kubernetes")
     assert re.search("result +equal", shell(podman, block, cwd=ROOT))
     yield [f"posthaste-{number}-router" for number in range(3)]
     shutil.rmtree(podman.folder / "kubernetes")
@@ -279,7 +279,7 @@ def test_the_gates_of_the_kubernetes_manifest(podman: Podman, routers: list[str]
     podman.write("kubernetes-gate.yaml", text)
     authority = Authority(podman.folder)
     authority.issue("gate", "posthaste-gate")
-    shell(podman, code_blocks(MANUAL / "sockets.md", "a-gate-in-a-container")[1])
+    shell(podman, code_blocks(MANUAL / "containers.md", "a-gate-in-a-container")[1])
     *_, deployment = yaml.safe_load_all(text)
     container, = deployment["spec"]["template"]["spec"]["containers"]
     assert_confined(podman, "posthaste-gate-0-gate", "posthaste-gate")

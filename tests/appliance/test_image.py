@@ -241,7 +241,7 @@ class TestUefi:
                 f"PYTHONPATH={ROOT}/tools/client", "bash", "-c"), agents)
 
     def test_two_new_cards_pass_the_selftest(self, machine: BootedImage) -> None:
-        block, = code_blocks(MANUAL / "appliance.md", "test-new-hardware")
+        block, = code_blocks(MANUAL / "nics.md", "test-new-hardware")
         ports = "".join(f"[port {card.name}]\ndevice = {card.device}\n"
                         f"addresses = {card.address(1)}/24\n" for card in LOOP)
         with configured(machine, CONFIGURATION.partition("[port")[0] + ports):

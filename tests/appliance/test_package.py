@@ -64,7 +64,7 @@ def later_packages(lab: Laboratory) -> pathlib.Path:
 @pytest.fixture(name="site", scope="class")
 def site_of_the_manual(lab: Laboratory, system: pathlib.Path) -> Iterator[list[Container]]:
     install, = code_blocks(MANUAL / "appliance.md", "install")
-    ini, make_secrets, configure, check, _ = code_blocks(MANUAL / "sockets.md", "three-machines")
+    ini, make_secrets, configure, check, _ = code_blocks(MANUAL / "cluster.md", "three-machines")
     machines = three_machines(lab, system)
     files = machines[0].root / "site"
     files.mkdir()
@@ -156,7 +156,7 @@ def test_lintian_finds_no_error(packages: pathlib.Path) -> None:
 class TestThreeMachines:
     @staticmethod
     def await_answer(lab: Laboratory, site: list[Container]) -> None:
-        *_, agents = code_blocks(MANUAL / "sockets.md", "three-machines")
+        *_, agents = code_blocks(MANUAL / "cluster.md", "three-machines")
         await_hello(lab, site[0].command("env", "--chdir=/site", "bash", "-c"), agents)
 
     def test_one_tenant_calls_the_other(self, lab: Laboratory, site: list[Container]) -> None:

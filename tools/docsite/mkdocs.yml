@@ -30,8 +30,11 @@ nav:
       - MCP and A2A servers: tools/docs/mcp.md
       - API reference: tools/docs/api.md
   - Deploy:
-      - Kernel sockets and containers: tools/docs/sockets.md
+      - Laptop: tools/docs/laptop.md
+      - Three-node cluster: tools/docs/cluster.md
+      - Containers: tools/docs/containers.md
       - DPDK appliance: tools/docs/appliance.md
+      - NICs: tools/docs/nics.md
       - Network and high availability: tools/docs/network.md
       - Security: tools/docs/security.md
       - TLS and WebSocket: tools/docs/gate.md

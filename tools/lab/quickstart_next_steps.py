@@ -64,6 +64,6 @@ def print_next_steps(build: pathlib.Path, running_port: int | None = None) -> No
          f"echo hello | {agent} request text/upper"),
         ("Open the router's status page in a browser",
          f"{python_command()} -m webbrowser http://127.0.0.1:{port + HTTP_OFFSET}/")]
-    print("\nNext steps (tools/docs/sockets.md continues from here)\n")
+    print("\nNext steps (tools/docs/laptop.md continues from here)\n")
     for number, (text, command) in enumerate(steps, 1):
         print(f"  {number}. {text}:\n       {command}", flush=True)

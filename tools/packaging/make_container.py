@@ -116,7 +116,7 @@ def image_name(text: str) -> str:
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="tools/container", description=__doc__,
-                                     epilog="How to use the image: tools/docs/sockets.md")
+                                     epilog="How to use the image: tools/docs/containers.md")
     parser.add_argument("--output", type=pathlib.Path, metavar="FILE",
                         default=ROOT / "build-container/posthaste.tar",
                         help="output tar file (default: build-container/posthaste.tar)")

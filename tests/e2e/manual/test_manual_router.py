@@ -16,7 +16,7 @@ AGENTS = ROOT / "tools/client/README.md"
 
 @pytest.mark.slow
 def test_a_laptop_without_a_file_and_with_one(lab):
-    commands, ini = code_blocks(MANUAL / "sockets.md", "a-laptop")
+    commands, ini = code_blocks(MANUAL / "laptop.md", "a-laptop")
     laptop = Terminal(lab, "laptop")
     assert re.search("HELLO.*1 of 1 agents", laptop.type(commands), re.S)
     laptop.type("kill %2 && wait %2 || true\nkill %1 && wait %1")

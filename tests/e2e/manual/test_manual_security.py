@@ -231,7 +231,7 @@ def test_a_tenant_of_subscribers_gets_the_topic_of_an_exclusive_tenant(site):
 
 
 def test_gates_close_revoked_clients_and_prometheus_scrapes_everything(site):
-    certify, settings, install, request = code_blocks(MANUAL / "sockets.md", "three-machines-gate")
+    certify, settings, install, request = code_blocks(MANUAL / "cluster.md", "three-machines-gate")
     revoke, reload = code_blocks(MANUAL / "gate.md", "revoke-a-certificate")
     first, gates = site.first, [f"wss://{address}:4748" for address in ROUTERS[:2]]
     first.type(certify)
@@ -261,7 +261,7 @@ def test_gates_close_revoked_clients_and_prometheus_scrapes_everything(site):
         clients[name].kill()
     assert site.failures() == [] and len(clients["kept"].lines("^registered")) == 1
 
-    (prometheus,) = code_blocks(MANUAL / "sockets.md", "three-machines-prometheus")
+    (prometheus,) = code_blocks(MANUAL / "cluster.md", "three-machines-prometheus")
     shutil.copytree(ROOT / "configs/monitoring", first.home / "monitoring")
     first.save("prometheus.yml", prometheus.replace("/usr/share/posthaste/", ""))
     first.run("promtool check config prometheus.yml")

@@ -16,7 +16,7 @@ from testkit.terminal import Server
 
 class Machines:
     def __init__(self, lab, long_timeouts=False):
-        self.ini, make, install, self.gate, agents = code_blocks(MANUAL / "sockets.md",
+        self.ini, make, install, self.gate, agents = code_blocks(MANUAL / "cluster.md",
                                                                  "three-machines")
         if long_timeouts:
             self.ini = self.ini.replace("role = fabric\n",

@@ -36,7 +36,7 @@ def join_sites(lab):
 
 
 def start_routers(west, east):
-    ini, make_secrets, install, *_ = code_blocks(MANUAL / "sockets.md", "three-machines")
+    ini, make_secrets, install, *_ = code_blocks(MANUAL / "cluster.md", "three-machines")
     west.type(make_secrets)
     east.run(f"cp -p {west.home}/keyring {west.home}/*.secret .")
     for machine in (west, east):

@@ -74,7 +74,7 @@ def test_six_crashes_are_detected_with_the_default_rate_limit(hosts, check_time)
 
 @pytest.mark.slow
 def test_many_crashes_are_detected_with_the_settings_of_the_manual(hosts, check_time):
-    (settings,) = code_blocks(MANUAL / "sockets.md", "three-machines-agent-hosts")
+    (settings,) = code_blocks(MANUAL / "cluster.md", "three-machines-agent-hosts")
     for key, value in (line.split(" = ") for line in settings.splitlines()):
         hosts.hosts["b"].sysctl(**{key: value})
         assert read_setting(hosts, key) == value

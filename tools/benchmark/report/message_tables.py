@@ -141,7 +141,7 @@ def method(run: Run, lines: list[Line]) -> str:
     text = (f"Each cell is the median of {runs} runs, with the range in parentheses. "
             if runs > 1 else "Each cell is from a single run. ")
     text += (f"Posthaste uses {size_text(first)} "
-             "[socket buffers](sockets.md#differences-from-dpdk-ports).")
+             "[socket buffers](cluster.md#socket-ports).")
     if second:
         text += f" The second speedup column uses the Linux default of {size_text(second[0])}."
     measured = {line.data["row"] for line in lines}
