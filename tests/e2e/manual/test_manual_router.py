@@ -54,6 +54,22 @@ def test_the_files_with_cards_pass_the_check(build, tmp_path):
         assert done.returncode == 0, blocks[0] + done.stderr
 
 
+def test_the_memory_table_agrees_with_the_advice_above_it(build, tmp_path):
+    page = (MANUAL / "appliance.md").read_text().replace(",", "")
+    derived = re.findall(r"`(\w+)`", re.search(r"\*\*and delete(.*?)\*\*", page, re.S)[1])
+    rows = re.findall(r"^\| \d+.* \| (\d+) \| (\d+) MB \|$", page, re.M)
+    assert len(rows) == 3
+    for agents_max, megabytes in rows:
+        ini = (ROOT / "configs/production.ini").read_text()
+        if f"agents_max = {agents_max}\n" not in ini:
+            ini = re.sub(r"(?m)^agents_max = .*", f"agents_max = {agents_max}", ini)
+            ini = re.sub(rf"(?m)^({'|'.join(derived)}) = .*", "", ini)
+        (tmp_path / "router.ini").write_text(ini)
+        done = run(program(build, "posthaste"), "--check", tmp_path / "router.ini", "--elsewhere")
+        total = int(re.search(r"total +(\d+) MB", done.stdout)[1])
+        assert total == pytest.approx(int(megabytes), rel=0.1)
+
+
 def test_the_commands_beside_the_example_files(lab):
     terminal = Terminal(lab, "box").install()
     terminal.run("tools/quickstart")
