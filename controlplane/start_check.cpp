@@ -415,6 +415,7 @@ Answer check_file(const Options& options) {
     if (!errors.empty()) {
         return {kExitMeaning, {}, errors};
     }
+    warnings += rule_warning_lines(policies->warnings);
     warnings += address_and_capture_warnings(*config, machine) + gaps;
     MemoryPlan plan = plan_memory(*config);
     warnings += machine == Machine::other ? "" : place_here(*config, machine, plan);

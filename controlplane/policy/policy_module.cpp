@@ -91,6 +91,14 @@ Json decisions(const PolicySet* set,
     return rows;
 }
 
+Json warning_rows(const std::vector<RuleWarning>& warnings) {
+    Json rows = Json::array();
+    for (const RuleWarning& warning : warnings) {
+        rows.push_back({{"where", warning.where}, {"text", warning.text}});
+    }
+    return rows;
+}
+
 constexpr std::array kPolicyOnly{
     Parameter{
         "policy", ValueKind::policy, Need::required, "A policy defined in the configuration file."},
@@ -322,7 +330,8 @@ Reply PolicyModule::test_policies(const PolicyTrial& trial) {
     }
     return scan_timer_.add_times({{"matches", rows},
                                   {"bytes", trial.payload.size()},
-                                  {"decides", decisions(set, ports, trial, matched)}},
+                                  {"decides", decisions(set, ports, trial, matched)},
+                                  {"warnings", warning_rows(policies_.running().warnings)}},
                                  policies_.current(),
                                  trial.payload);
 }

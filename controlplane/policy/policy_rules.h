@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "controlplane/config/config.h"
+#include "controlplane/policy/rule_warnings.h"
 #include "routing/policy/policy_set.h"
 
 namespace posthaste::controlplane {
@@ -33,7 +34,7 @@ class PolicyErrors {
     [[nodiscard]] std::string text() const;
 
   private:
-    void push(std::string line);
+    void push(std::string_view line);
 
     std::vector<std::string> lines_;
     std::size_t left_out_ = 0;
@@ -45,7 +46,8 @@ class PolicyErrors {
                                                           std::string_view path,
                                                           std::string_view policy,
                                                           const routing::ExpressionFlags& flags,
-                                                          PolicyErrors& errors);
+                                                          PolicyErrors& errors,
+                                                          RuleWarnings& warnings);
 
 // The part of a configuration that concerns policies.
 struct PolicySource {
@@ -63,15 +65,18 @@ using PolicyList = std::vector<routing::Policy>;
 
 // Reads the rule files and checks each expression. `source` must come from a configuration that
 // parse_config() returned.
-[[nodiscard]] tl::expected<PolicyList, ConfigError> read_policies(const PolicySource& source);
+[[nodiscard]] tl::expected<PolicyList, ConfigError> read_policies(const PolicySource& source,
+                                                                  RuleWarnings& warnings);
 
 struct BuiltPolicies {
     std::shared_ptr<const PolicyList> policies;
     std::shared_ptr<const routing::PolicySet> set;  // null: there are no policies
     std::uint32_t took_ms = 0;                      // to compile
+    std::vector<RuleWarning> warnings{};
 };
 
-// If the policies and the memory limit allow it, the result is `running` itself.
+// If the policies and the memory limit allow it, the result is `running` with the current
+// warnings. The text of an error ends with the warnings, which may explain it.
 [[nodiscard]] tl::expected<BuiltPolicies, ConfigError> build_policies(
     const PolicySource& source, const BuiltPolicies& running = {});
 

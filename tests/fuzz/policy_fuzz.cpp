@@ -5,7 +5,8 @@
 // depth), the rules up to a zero byte, the payload. Holds: a rule is refused with a reason or
 // taken, and what is taken has no longer match than was counted; scanning finds the same as listing
 // does, for policies that were asked about only, and counts it; more of the payload never changes
-// what is found in less of it.
+// what is found in less of it; warnings are printable, and the escapes that they suggest keep an
+// expression valid and its matches as long.
 #include <hs/hs_compile.h>
 
 #include <algorithm>
@@ -15,9 +16,11 @@
 #include <limits>
 #include <span>
 #include <string_view>
+#include <utility>
 
 #include "controlplane/policy/policy_rules.h"
 #include "routing/base/check.h"
+#include "routing/base/text.h"
 #include "routing/policy/policy_set.h"
 
 namespace {
@@ -32,17 +35,35 @@ using Bytes = std::span<const std::uint8_t>;
 constexpr std::size_t kRulesMax = 8;
 constexpr std::size_t kPositionsMax = 2 * routing::kPropertyPositions;
 
-// Of bytes alone: a character may have forms of other lengths.
-void check_width(const routing::Expression& expression) {
+// The lengths of the shortest and the longest match.
+std::pair<unsigned, unsigned> widths_of(const routing::Expression& expression) {
     hs_expr_info_t* info = nullptr;
     hs_compile_error_t* error = nullptr;
     CHECK(hs_expression_info(
               expression.text.c_str(), routing::hyperscan_flags(expression.flags), &info, &error) ==
           HS_SUCCESS);
-    const bool bounded = info->max_width != std::numeric_limits<unsigned>::max();
-    const std::size_t positions = routing::expression_positions(expression.text, false);
-    CHECK(!bounded || expression.flags.utf8 || info->max_width <= positions);
+    const std::pair widths{info->min_width, info->max_width};
     std::free(info);
+    return widths;
+}
+
+// Of bytes alone: a character may have forms of other lengths.
+void check_width(const routing::Expression& expression) {
+    const unsigned longest = widths_of(expression).second;
+    const bool bounded = longest != std::numeric_limits<unsigned>::max();
+    const std::size_t positions = routing::expression_positions(expression.text, false);
+    CHECK(!bounded || expression.flags.utf8 || longest <= positions);
+}
+
+void check_escape(const routing::Expression& expression) {
+    if (const auto mistake = controlplane::find_rule_mistake(expression)) {
+        routing::Expression escaped = expression;
+        escaped.text.replace(
+            static_cast<std::size_t>(mistake->part.data() - expression.text.data()),
+            mistake->part.size(),
+            mistake->escape);
+        CHECK(widths_of(escaped) == widths_of(expression));
+    }
 }
 
 std::vector<Policy> policies_of(std::uint8_t control, std::string_view text) {
@@ -52,10 +73,11 @@ std::vector<Policy> policies_of(std::uint8_t control, std::string_view text) {
     flags.dotall = (control & 4) != 0;
     flags.utf8 = (control & 8) != 0;
     controlplane::PolicyErrors errors;
+    controlplane::RuleWarnings warnings;
     std::vector<Policy> policies((control & 16) != 0 ? 2 : 1);
     std::size_t taken = 0;
     std::size_t positions = 0;
-    for (auto& rule : controlplane::read_rules(text, "fuzz", "p", flags, errors)) {
+    for (auto& rule : controlplane::read_rules(text, "fuzz", "p", flags, errors, warnings)) {
         CHECK(!rule.expression.text.empty());
         const auto why = routing::refuse_expression(rule.expression);
         if (why.has_value()) {
@@ -66,8 +88,12 @@ std::vector<Policy> policies_of(std::uint8_t control, std::string_view text) {
             routing::expression_positions(rule.expression.text, rule.expression.flags.utf8);
         if (taken == 0 || (taken < kRulesMax && positions <= kPositionsMax)) {
             check_width(rule.expression);
+            check_escape(rule.expression);
             policies[taken++ % policies.size()].rules.push_back(std::move(rule));
         }
+    }
+    for (const controlplane::RuleWarning& warning : warnings.list()) {
+        CHECK(routing::is_printable_utf8(warning.text));
     }
     for (Policy& policy : policies) {
         policy.ports = {0};

@@ -19,7 +19,8 @@ using routing::PolicyRule;
 namespace {
 
 std::vector<PolicyRule> rules_of(std::string_view text, PolicyErrors& errors) {
-    return read_rules(text, "a.rules", "p", {}, errors);
+    RuleWarnings warnings;
+    return read_rules(text, "a.rules", "p", {}, errors, warnings);
 }
 
 class policy_rules : public ::testing::Test {
@@ -47,7 +48,7 @@ class policy_rules : public ::testing::Test {
 
     // What is wrong, without the test's folder.
     std::string errors() {
-        const auto list = read_policies(source);
+        const auto list = read_policies(source, warnings);
         if (list.has_value()) {
             return {};
         }
@@ -62,6 +63,7 @@ class policy_rules : public ::testing::Test {
 
     support::ScratchDirectory folder;
     PolicySource source;
+    RuleWarnings warnings;
 };
 
 }  // namespace
@@ -94,8 +96,10 @@ TEST(rules_file, takes_no_bytes_that_cannot_be_shown) {
     const auto rules = rules_of("fine\n\xff\na\tb\ntoo fine\n", errors);
     EXPECT_EQ(rules.size(), 2U);
     EXPECT_EQ(errors.text(),
-              "a.rules:2: [policy p] not printable UTF-8\n"
-              "a.rules:3: [policy p] not printable UTF-8\n");
+              "a.rules:2: [policy p] not printable UTF-8: character 1 is in another encoding, such "
+              "as Windows-1252 or UTF-16; save the whole file as UTF-8\n"
+              "a.rules:3: [policy p] not printable UTF-8: character 2 is a tab; write \\t to match "
+              "one, and put a comment on a line of its own\n");
 }
 
 TEST(policy_errors, are_bounded_and_the_rest_counted) {
@@ -119,7 +123,7 @@ TEST_F(policy_rules, a_section_becomes_a_policy) {
     config.action = PolicyAction::redirect;
     config.redirect = "scanner";
     config.priority = 900;
-    const auto list = read_policies(source);
+    const auto list = read_policies(source, warnings);
     ASSERT_TRUE(list.has_value()) << list.error().text;
     const routing::Policy& policy = list->at(0);
     EXPECT_EQ(policy.name, "secrets");
@@ -141,7 +145,7 @@ TEST_F(policy_rules, without_ports_it_is_all_but_the_one_mirrored_to) {
     PolicyConfig& mirroring = add("mirroring", "a");
     mirroring.action = PolicyAction::mirror;
     mirroring.mirror_port = "tap";
-    const auto list = read_policies(source);
+    const auto list = read_policies(source, warnings);
     ASSERT_TRUE(list.has_value());
     EXPECT_EQ(list->at(0).ports, (std::vector<std::uint16_t>{0, 1, 2}));
     EXPECT_EQ(list->at(1).ports, (std::vector<std::uint16_t>{0, 1}));
@@ -189,7 +193,7 @@ TEST_F(policy_rules, a_file_may_begin_with_a_byte_order_mark) {
     add("p", "").rules = file("a.rules",
                               "\xef\xbb\xbf"
                               "alpha\r\nbeta\r\n");
-    const auto list = read_policies(source);
+    const auto list = read_policies(source, warnings);
     ASSERT_TRUE(list.has_value()) << list.error().text;
     EXPECT_EQ((*list)[0].rules[0].expression.text, "alpha");
     add("q", "").rules = file("b.rules", std::string("a\0l\0", 4));
