@@ -197,9 +197,12 @@ Result run_command(RouterClient& router,
     if (pages->has_value()) {
         return refused(settings, exit_code_of(**pages), **pages);
     }
-    return {exit_code_of_answer(data),
-            settings.json ? json_text(data, settings) : render(view_of(words), data, settings.wide),
-            {}};
+    if (settings.json) {
+        return {exit_code_of_answer(data), json_text(data, settings), {}};
+    }
+    const View view = view_of(words);
+    const std::string warnings = take_warnings(view, data);
+    return {exit_code_of_answer(data), render(view, data, settings.wide), warnings};
 }
 
 std::string json_text(const Json& value, const Settings& settings) {
