@@ -189,6 +189,7 @@ def test_examples_and_pages_are_at_their_known_paths(debian: Container) -> None:
                           f"cat /etc/posthaste*/*.*; zcat /{DOCUMENTS}/changelog.gz")
     for path in (*re.findall(r"usr/share/doc/\S*\w", named), f"{DOCUMENTS}/release-notes.md",
                  *(f"{DOCUMENTS}/{file.name}" for file in ROOT.glob("configs/*.ini")),
+                 f"{DOCUMENTS}/secrets.rules",
                  f"{DOCUMENTS}-link/mcp.md", f"{DOCUMENTS}-link/README.md"):
         assert (debian.root / path).exists()
 

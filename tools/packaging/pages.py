@@ -31,7 +31,8 @@ def reachable(first: Iterable[pathlib.Path]) -> set[pathlib.Path]:
 
 
 def copy_manual(folder: pathlib.Path) -> None:
-    also_at_top = [MANUAL / "release-notes.md", *ROOT.glob("configs/*.ini")]
+    also_at_top = [MANUAL / "release-notes.md", *ROOT.glob("configs/*.ini"),
+                   *ROOT.glob("configs/*.rules")]
     for file in reachable([MANUAL, *also_at_top]):
         copy = folder / file.relative_to(ROOT)
         copy.parent.mkdir(parents=True, exist_ok=True)
