@@ -10,7 +10,7 @@ from appliance.messages import await_forwarding
 from lab import clock
 from lab.namespaces import Namespace, wait_until
 from vm.cards import Card
-from vm.machine import Console
+from vm.machine import Console, Monitor
 
 LIFETIME_SECONDS = 1800
 BOOT_SECONDS = 600
@@ -36,22 +36,34 @@ class BootedImage:
         hosts.address(EDGE.name, *EDGE.prefixes(2))
         hosts.set_up(EDGE.name)
         self.keyboard, there = socket.socketpair()
+        monitor, its_end = socket.socketpair()
         self.powered_on = clock.now()
-        with there:
+        with there, its_end:
             self.process = subprocess.Popen(hosts.command(
                 "setpriv", "--pdeathsig", "TERM", "timeout", LIFETIME_SECONDS,
                 "qemu-system-x86_64", "-nodefaults", "-no-user-config", "-display", "none",
                 "-machine", "q35", "-accel", "tcg,thread=multi", "-cpu", "max,la57=off",
                 "-smp", 2, "-m", 1536, *options,
                 "-chardev", f"socket,id=console,fd={there.fileno()}", "-serial", "chardev:console",
+                "-chardev", f"socket,id=monitor,fd={its_end.fileno()}",
+                "-mon", "chardev=monitor,mode=control",
                 "-drive", f"file={disk},format=raw,if=none,id=disk,cache=unsafe",
                 "-device", "virtio-blk-pci,drive=disk,addr=2,bootindex=0",
                 "-netdev", f"user,id=management,restrict=on,hostfwd=tcp:127.0.0.1:{SSH_PORT}-:22",
                 "-device", "virtio-net-pci,netdev=management,addr=3,romfile=",
                 *EDGE.qemu_options()), stdin=subprocess.DEVNULL, stdout=there, stderr=there,
-                pass_fds=[there.fileno()])
+                pass_fds=[there.fileno(), its_end.fileno()])
+        self._monitor = Monitor(monitor)
+        self._monitor.greet()
         self.console = Console(self.keyboard)
         self._answered = 0  # the length of the console's text at the last answer
+
+    def set_management_link(self, up: bool) -> None:
+        self._monitor.ask("set_link", name="management", up=up)
+
+    def reboot(self) -> None:
+        self.keyboard.sendall(b"reboot\n")
+        self.console.find("GNU GRUB", ANSWER_SECONDS)
 
     def await_forwarding(self, seconds: float = ANSWER_SECONDS) -> float:
         return await_forwarding(self.hosts, EDGE.address(2), EDGE.address(1), seconds)
@@ -88,3 +100,4 @@ class BootedImage:
     def close(self) -> None:
         self.process.terminate()
         self.process.wait()
+        self._monitor.close()

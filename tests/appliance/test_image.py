@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The disk image, in two machines: with BIOS and no IOMMU, and with UEFI and an IOMMU."""
+"""The disk image, in machines with BIOS and no IOMMU, and with UEFI and an IOMMU."""
 from __future__ import annotations
 
 import contextlib
@@ -144,7 +144,7 @@ class TestBios:
         machine.await_forwarding()
         assert f"Failed with result '{result}'" in machine.shell(new_lines)
 
-    @pytest.mark.parametrize("device, reason", [(MANAGEMENT_CARD, "for the address 10.0.2.15"),
+    @pytest.mark.parametrize("device, reason", [(MANAGEMENT_CARD, "has the default route"),
                                                 ("0000:00:02.0", "is not a NIC"),
                                                 (EDGE.device, "without-iommu.conf")])
     def test_a_card_is_refused(self, machine: BootedImage, device: str, reason: str) -> None:
@@ -166,11 +166,39 @@ class TestBios:
     def test_the_router_gets_an_isolated_core_after_a_reboot(self, machine: BootedImage) -> None:
         machine.shell("echo GRUB_CMDLINE_LINUX=isolcpus=1 >/etc/default/grub.d/cores.cfg; "
                       "update-grub")
-        machine.keyboard.sendall(b"reboot\n")
-        machine.console.find("GNU GRUB", ANSWER_SECONDS)
+        machine.reboot()
         machine.await_forwarding(BOOT_SECONDS)
         machine.log_in(PASSWORD, "Password: ")
         assert machine.shell("cat /sys/devices/system/cpu/isolated") == "1"
+
+
+class TestManagementLinkDown:
+    @pytest.fixture(name="machine", scope="class")
+    def at_its_first_boot(self, lab: Laboratory, disk: pathlib.Path,
+                          measured: Measured) -> Iterator[BootedImage]:
+        booting = BootedImage(lab.namespace("unplugged"), disk)
+        booting.set_management_link(up=False)
+        with forwarding(booting, "management link down", measured) as machine:
+            machine.log_in(PASSWORD, "New password: ", "Retype new password: ")
+            yield machine
+
+    def test_the_router_starts_at_the_first_try(self, machine: BootedImage) -> None:
+        assert "10.0.2.15" not in machine.shell("ip address")
+        assert machine.service("NRestarts") == "0"
+        assert_ready(machine, "uio_pci_generic")
+
+    def test_a_wrong_address_does_not_take_the_management_nic(self, machine: BootedImage) -> None:
+        machine.shell(f"sed -i 's/^;interface.*/interface = {MANAGEMENT_CARD}/' "
+                      "/boot/efi/machine.ini && "
+                      f"sed -i s/{EDGE.device}/{MANAGEMENT_CARD}/ /etc/posthaste/posthaste.ini")
+        machine.reboot()
+        machine.log_in(PASSWORD, "Password: ")
+        wait_until(lambda: "is about to be configured by /etc/systemd/network/10-management"
+                   in machine.shell("journalctl -b -o cat -u posthaste"), ANSWER_SECONDS,
+                   "the refusal", pause=2)
+        machine.set_management_link(up=True)
+        wait_until(lambda: "10.0.2.15" in machine.shell("ip address"), ANSWER_SECONDS,
+                   "a lease", pause=2)
 
 
 class TestUefi:

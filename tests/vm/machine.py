@@ -85,6 +85,20 @@ class Lines:
         self._end.close()
 
 
+class Monitor(Lines):
+    """The connection to QEMU's machine protocol (QMP)."""
+
+    def greet(self) -> None:
+        self.receive()
+        self.ask("qmp_capabilities")
+
+    def ask(self, name: str, /, **arguments: Any) -> None:
+        self.send(json.dumps({"execute": name, "arguments": arguments}))
+        while "return" not in (answer := self.receive()):
+            if "error" in answer:  # anything else is an event
+                raise AssertionError(f"QEMU refuses {name} {arguments}: {answer['error']['desc']}")
+
+
 class Machine:
     """A running machine. It ends by itself when its first process does, when the process that
     started it ends, and after LIFETIME_SECONDS."""
@@ -115,30 +129,23 @@ class Machine:
         self._limit.start()
         self.console = Console(pairs["console"][0])
         self.commands = Lines(pairs["commands"][0])
-        self._monitor = Lines(pairs["monitor"][0])
+        self._monitor = Monitor(pairs["monitor"][0])
 
     def await_cards(self) -> None:
         """Returns when QEMU has made the cards and their cables."""
         try:
-            self._monitor.receive()  # its greeting
+            self._monitor.greet()
         except EOFError as error:
             raise AssertionError(f"QEMU did not start:\n{self.console.text()}") from error
-        self._ask("qmp_capabilities")
 
     @contextlib.contextmanager
     def cable_pulled(self, card: Card) -> Iterator[None]:
         """Within it the card has no link."""
-        self._ask("set_link", name=card.name, up=False)
+        self._monitor.ask("set_link", name=card.name, up=False)
         try:
             yield
         finally:
-            self._ask("set_link", name=card.name, up=True)
-
-    def _ask(self, name: str, /, **arguments: Any) -> None:
-        self._monitor.send(json.dumps({"execute": name, "arguments": arguments}))
-        while "return" not in (answer := self._monitor.receive()):
-            if "error" in answer:  # anything else is an event
-                raise AssertionError(f"QEMU refuses {name} {arguments}: {answer['error']['desc']}")
+            self._monitor.ask("set_link", name=card.name, up=True)
 
     def close(self) -> None:
         self._limit.cancel()

@@ -5,6 +5,7 @@
 
 #include "dataplane/ports/drivers.h"
 #include "tools/doctor/checks.h"
+#include "tools/doctor/nic_guard.h"
 
 namespace posthaste::tools::doctor {
 namespace {
@@ -48,18 +49,19 @@ bool has_no_iommu_mode(const Machine& machine) {
 class CardCheck {
   public:
     CardCheck(const Machine& machine, const Needs& needs, const Card& card, Findings& findings)
-        : machine_(machine), needs_(needs), card_(card), findings_(findings) {}
+        : machine_(machine),
+          needs_(needs),
+          guard_(machine, needs.cards()),
+          card_(card),
+          findings_(findings) {}
 
     void run() {
         const bool is_port = !needs_.path.empty();
         const Level unusable = is_port ? Level::problem : Level::note;
-        // A bifurcated driver sets the interface of its port up.
-        const bool is_own = is_port && card_.is_bifurcated() && card_.may_await_address;
-        if (const std::string obstacle = machine_.obstacle(card_); !obstacle.empty() && !is_own) {
+        if (const NicVerdict verdict = guard_.check(card_); verdict.is_refused()) {
             add(unusable,
                 "card",
-                "in use by the kernel: " + obstacle +
-                    (is_port ? "; give the port another NIC" : ""));
+                "in use by the kernel: " + verdict.cause + (is_port ? "; " + verdict.fix : ""));
         } else if (!card_.is_supported()) {
             add(unusable,
                 "driver",
@@ -188,8 +190,8 @@ class CardCheck {
         for (const std::string& address : addresses) {
             commands.push_back(bind_command(module, address));
         }
-        if (is_for_service(machine_, needs_) && card_.has_iommu && card_.group.empty() &&
-            !is_usable) {
+        if (is_for_service(machine_, needs_) && card_.has_iommu && (!is_usable || is_vfio) &&
+            !guard_.check_for_binding(card_.address).is_refused()) {
             add(Level::note,
                 "card",
                 binding() + "; the service binds the configured NICs at startup, or:",
@@ -206,6 +208,7 @@ class CardCheck {
 
     const Machine& machine_;
     const Needs& needs_;
+    const NicGuard guard_;
     const Card& card_;
     Findings& findings_;
 };
@@ -213,15 +216,11 @@ class CardCheck {
 }  // namespace
 
 Words cards_to_check(const Machine& machine, const Needs& needs) {
-    Words addresses;
+    Words addresses = needs.cards();
     if (needs.path.empty()) {
         for (const Card& card : machine.cards) {
             addresses.push_back(card.address);
         }
-    }
-    for (const PortNeeds& port : needs.ports) {
-        const Words parts = port.cards();
-        addresses.insert(addresses.end(), parts.begin(), parts.end());
     }
     return addresses;
 }

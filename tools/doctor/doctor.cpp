@@ -9,13 +9,14 @@
 #include "controlplane/command/protocol.h"
 #include "tools/ctl/text.h"
 #include "tools/doctor/checks.h"
+#include "tools/doctor/nic_guard.h"
 #include "tools/doctor/offer.h"
 
 namespace posthaste::tools::doctor {
 namespace {
 
 constexpr const char* kDoctorHelp =
-    R"(Usage: posthastectl doctor [--config FILE | --all | --ini] [--json]
+    R"(Usage: posthastectl doctor [--config FILE | --all | --ini | --nics LIST] [--json]
 
 Checks whether this host is ready to run a router: CPU, clock, cores, hugepages, NUMA nodes,
 IOMMU, NICs with their drivers and firmware, and kernel interfaces. Lists missing prerequisites
@@ -27,6 +28,8 @@ Options:
                  or else /etc/posthaste/posthaste.ini, if it exists)
   --all          Check all NICs and interfaces without reading a configuration file
   --ini          Print a configuration for this host's unused NICs
+  --nics LIST    Check only whether the NICs with these comma-separated PCI addresses may be
+                 taken from the kernel, as posthaste.service does before it binds them
   -j,--json      Print results and errors as JSON
 
 Examples:
@@ -41,6 +44,7 @@ constexpr std::array<const char*, 4> kLevelNames = {"ok", "note", "warning", "pr
 
 struct DoctorOptions {
     std::string config;
+    Words nics;
     bool ini = false;
     bool is_default = false;  // no option has chosen what to examine
 };
@@ -56,6 +60,16 @@ tl::expected<DoctorOptions, std::string> parse_options(const Words& arguments) {
             options.config = ++i < arguments.size() ? arguments[i] : "";
         } else if (word.starts_with("--config=")) {
             options.config = word.substr(word.find('=') + 1);
+        } else if (word == "--nics" || word.starts_with("--nics=")) {
+            const std::string list = word != "--nics"         ? word.substr(word.find('=') + 1)
+                                     : ++i < arguments.size() ? arguments[i]
+                                                              : "";
+            for (const std::string& address : split(list, ", ")) {
+                options.nics.push_back(dataplane::DeviceString(address).name());
+            }
+            if (options.nics.empty()) {
+                return tl::unexpected(std::string("--nics needs PCI addresses"));
+            }
         } else if (word != "--all") {
             return tl::unexpected("doctor has no option '" + word + "'");
         }
@@ -64,7 +78,7 @@ tl::expected<DoctorOptions, std::string> parse_options(const Words& arguments) {
         }
     }
     if (choices > 1) {
-        return tl::unexpected(std::string("give only one of --config, --all and --ini"));
+        return tl::unexpected(std::string("give only one of --config, --all, --ini and --nics"));
     }
     options.is_default = choices == 0;
     // If this user may not look into its folder, the error about the file says so.
@@ -139,6 +153,29 @@ std::string findings_json(const Findings& findings, const Needs& needs) {
                       {"findings", rows}});
 }
 
+// JSON: {nics: [{address, use: "free"|"unsettled"|"expected"|"certain", text}]}
+Result check_nics(const Words& addresses, bool as_json) {
+    constexpr std::array<const char*, 4> kUseNames = {"free", "unsettled", "expected", "certain"};
+    const Machine machine = read_machine("/", read_interfaces(), addresses);
+    const NicGuard guard(machine, addresses);
+    Findings findings;
+    Json rows = Json::array();
+    for (const std::string& address : addresses) {
+        const NicVerdict verdict = guard.check_for_binding(address);
+        const std::string text =
+            verdict.is_refused()    ? "stays with the kernel: " + verdict.cause + "; " + verdict.fix
+            : verdict.cause.empty() ? "not in use by the kernel"
+                                    : "not in use by the kernel, but " + verdict.cause;
+        findings.push_back(
+            {verdict.is_refused() ? Level::problem : Level::ok, "card", address, text});
+        rows.push_back({{"address", address},
+                        {"use", kUseNames.at(static_cast<std::size_t>(verdict.use))},
+                        {"text", text}});
+    }
+    return {.exit_code = count_of(findings, Level::problem) > 0 ? kExitFailed : kExitOk,
+            .out = as_json ? json_text({{"nics", rows}}) : findings_text(findings)};
+}
+
 }  // namespace
 
 Result run_doctor(const Words& arguments, const Settings& settings) {
@@ -153,6 +190,9 @@ Result run_doctor(const Words& arguments, const Settings& settings) {
                        code::usage,
                        options.error() + "; see posthastectl doctor --help");
     }
+    if (!options->nics.empty()) {
+        return check_nics(options->nics, settings.json);
+    }
     const auto running = options->is_default ? needs_of_socket_router(settings) : std::nullopt;
     const auto needs = running || options->config.empty() ? running.value_or(Needs{})
                                                           : load_needs(options->config);
@@ -164,7 +204,7 @@ Result run_doctor(const Words& arguments, const Settings& settings) {
                 .err = printable_lines(needs.error()) +
                        "\nTo examine the machine without a file: posthastectl doctor --all\n"};
     }
-    const Machine machine = read_machine("/", read_interfaces());
+    const Machine machine = read_machine("/", read_interfaces(), needs->cards());
     if (options->ini) {
         const auto ini = offer_ini(machine);
         if (!ini) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/doctor/interfaces.h"
 
-#include <arpa/inet.h>
 #include <ifaddrs.h>
 #include <linux/ethtool.h>
 #include <linux/sockios.h>
@@ -12,14 +11,13 @@
 #include <unistd.h>
 
 #include <array>
-#include <bit>
 #include <cstdint>
 #include <cstdio>
 #include <cstring>
 #include <map>
-#include <span>
 
 #include "controlplane/files/descriptor.h"
+#include "tools/doctor/kernel_addresses.h"
 
 namespace posthaste::tools::doctor {
 namespace {
@@ -113,29 +111,34 @@ Words default_route_interfaces() {
     return names;
 }
 
-std::span<const std::uint32_t> address_words(const sockaddr* address) {
-    if (address->sa_family == AF_INET) {
-        return {&reinterpret_cast<const sockaddr_in*>(address)->sin_addr.s_addr, 1};
+// The indices of the interfaces with a packet socket for IPv4 or for all protocols. A DHCP client
+// needs one until it has an address.
+std::set<unsigned> interfaces_with_packet_sockets() {
+    std::set<unsigned> indices;
+    for (const std::string& line : split(file_text("/proc/net/packet"), "\n")) {
+        // Socket, references, type, protocol, interface.
+        if (const Words row = split(line); row.size() > 4 && has({"0800", "0003"}, row[3])) {
+            indices.insert(number_of(row[4]).value_or(0));
+        }
     }
-    return reinterpret_cast<const sockaddr_in6*>(address)->sin6_addr.s6_addr32;
+    return indices;
 }
 
-void add_address(const ifaddrs& entry, const std::set<std::string>& connected, Interface& to) {
-    std::array<char, INET6_ADDRSTRLEN> text{};
+void add_address(const KernelAddress& address,
+                 const std::set<std::string>& connected,
+                 Interface& to) {
     std::string hexadecimal;
-    for (const std::uint32_t word : address_words(entry.ifa_addr)) {
+    for (const std::uint32_t word : address.words) {
+        std::array<char, sizeof "12345678"> text{};
         std::snprintf(text.data(), text.size(), "%08X", word);
         hexadecimal += text.data();
     }
     to.has_connections |= connected.contains(hexadecimal);
-    int length = 0;
-    for (const std::uint32_t word : address_words(entry.ifa_netmask)) {
-        length += std::popcount(word);
+    if (!address.is_link_local) {
+        to.addresses.push_back(address.text);
     }
-    inet_ntop(
-        entry.ifa_addr->sa_family, address_words(entry.ifa_addr).data(), text.data(), text.size());
-    if (const std::string address = text.data(); !address.starts_with("fe80:")) {
-        to.addresses.push_back(address + "/" + std::to_string(length));
+    if (!address.is_link_local && address.is_advertised) {
+        to.advertised.push_back(address.text);
     }
 }
 
@@ -144,17 +147,15 @@ std::map<std::string, Interface> list_interfaces() {
     if (getifaddrs(&first) != 0) {
         return {};
     }
-    const std::set<std::string> connected = connected_addresses();
     std::map<std::string, Interface> interfaces;
     for (const ifaddrs* entry = first; entry != nullptr; entry = entry->ifa_next) {
         const std::string label = entry->ifa_name;  // "eth0:1" is an address of eth0
         Interface& interface = interfaces[label.substr(0, label.find(':'))];
         interface.is_up = (entry->ifa_flags & IFF_UP) != 0;
+        interface.has_carrier = (entry->ifa_flags & IFF_RUNNING) != 0;
         interface.is_loopback = (entry->ifa_flags & IFF_LOOPBACK) != 0;
         const int family = entry->ifa_addr != nullptr ? entry->ifa_addr->sa_family : AF_UNSPEC;
-        if (family == AF_INET || family == AF_INET6) {
-            add_address(*entry, connected, interface);
-        } else {
+        if (family != AF_INET && family != AF_INET6) {
             interface.is_ethernet =
                 family == AF_PACKET &&
                 reinterpret_cast<const sockaddr_ll*>(entry->ifa_addr)->sll_hatype == ARPHRD_ETHER;
@@ -168,9 +169,19 @@ std::map<std::string, Interface> list_interfaces() {
 
 std::vector<Interface> read_interfaces() {
     const Words routed = default_route_interfaces();
+    const std::set<std::string> connected = connected_addresses();
+    const std::set<unsigned> with_packet_sockets = interfaces_with_packet_sockets();
+    const std::vector<KernelAddress> addresses = read_kernel_addresses();
     std::vector<Interface> interfaces;
     for (auto& [name, interface] : list_interfaces()) {
         interface.name = name;
+        interface.index = if_nametoindex(name.c_str());
+        interface.has_dhcp_client = with_packet_sockets.contains(interface.index);
+        for (const KernelAddress& address : addresses) {
+            if (address.interface == interface.index) {
+                add_address(address, connected, interface);
+            }
+        }
         // The loopback interface has IPv6's route for unreachable addresses.
         interface.has_default_route = !interface.is_loopback && has(routed, name);
         interface.offloads = read_offloads(name);

@@ -12,12 +12,16 @@ namespace posthaste::tools::doctor {
 
 struct Interface {
     std::string name;
+    unsigned index = 0;
     bool is_up = false;
+    bool has_carrier = false;
     bool is_ethernet = true;
     bool is_loopback = false;
     bool has_default_route = false;
     bool has_connections = false;  // TCP, such as that of an operator's ssh
-    Words addresses;               // ADDRESS/LENGTH; without link-local ones of IPv6
+    bool has_dhcp_client = false;  // or another program with a packet socket for IPv4
+    Words addresses;               // ADDRESS/LENGTH; without link-local ones
+    Words advertised;              // those of `addresses` that come from router advertisements
     Words uppers;                  // bonds, bridges and VLANs on top of it
     Words offloads;                // that are on and can be turned off, by the kernel's names
     dataplane::InterfaceQueues queues{};

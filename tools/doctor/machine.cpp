@@ -11,6 +11,7 @@ namespace {
 
 constexpr const char* kPciDevices = "sys/bus/pci/devices";
 constexpr const char* kCpus = "sys/devices/system/cpu";
+constexpr std::string_view kNetworkClass = "0x02";
 constexpr std::string_view kEthernetClass = "0x0200";
 
 void read_cpus(Machine& machine) {
@@ -27,13 +28,14 @@ void read_cpus(Machine& machine) {
     machine.isolated.insert(isolated.begin(), isolated.end());
 }
 
-Words interfaces_below(const fs::path& device) {
+// A virtio NIC has a further device, with its own driver, below the PCI device.
+fs::path interface_parent(const fs::path& device) {
     for (const std::string& entry : names_in(device)) {
         if (entry.starts_with("virtio")) {
-            return names_in(device / entry / "net");
+            return device / entry;
         }
     }
-    return names_in(device / "net");
+    return device;
 }
 
 void read_iommu_group(const fs::path& device, Card& card) {
@@ -48,37 +50,21 @@ void read_iommu_group(const fs::path& device, Card& card) {
     }
 }
 
-std::string find_use(const Machine& machine, const fs::path& device, const Card& card) {
-    if (card.driver.empty() || card.is_bound()) {
-        return {};
-    }
-    for (const std::string& name : card.interfaces) {
-        const Interface* const interface = machine.interface(name);
-        if (interface == nullptr) {
-            return name + " is in another network namespace";
-        }
-        if (std::string use = kernel_use(*interface); !use.empty()) {
-            return use;
-        }
-    }
-    if (!card.is_bifurcated() && number_of(file_text(device / "sriov_numvfs")) > 0U) {
-        return "it serves virtual functions";
-    }
-    return card.interfaces.empty() ? "it has no interface in this network namespace" : "";
-}
-
 Card read_card(const Machine& machine,
                const fs::path& device,
                const std::vector<PollModeDriver>& drivers) {
     const auto id = [&](const char* file) {
         return number_of(file_text(device / file)).value_or(0);
     };
+    const fs::path parent = interface_parent(device);
     Card card{.address = device.filename(),
               .id = {id("vendor"), id("device"), id("subsystem_vendor"), id("subsystem_device")},
               .driver = link_name(device / "driver"),
-              .interfaces = interfaces_below(device)};
+              .interfaces = names_in(parent / "net")};
     read_iommu_group(device, card);
-    card.use = find_use(machine, device, card);
+    card.has_network_driver = !card.interfaces.empty() || is_present(parent / "net") ||
+                              !has({"", "pci-stub"}, link_name(parent / "driver"));
+    card.has_virtual_functions = number_of(file_text(device / "sriov_numvfs")) > 0U;
     for (const PollModeDriver& driver : drivers) {
         if (driver.drives(card.id)) {
             card.poll_mode_driver = driver;
@@ -92,22 +78,6 @@ Card read_card(const Machine& machine,
         }
     }
     return card;
-}
-
-// Until DHCP answers, the management interface differs from a spare one only by being up.
-void keep_cards_that_await_an_address(Machine& machine) {
-    if (std::ranges::any_of(machine.interfaces, &Interface::has_default_route) ||
-        std::ranges::any_of(machine.cards, [](const Card& card) { return !card.use.empty(); })) {
-        return;
-    }
-    for (Card& card : machine.cards) {
-        for (const Interface& interface : machine.interfaces) {
-            if (interface.is_up && has(card.interfaces, interface.name)) {
-                card.use = interface.name + " is up, and no NIC has a management address yet";
-                card.may_await_address = true;
-            }
-        }
-    }
 }
 
 }  // namespace
@@ -133,23 +103,6 @@ const Card* Machine::card(const std::string& address) const {
 const Interface* Machine::interface(const std::string& name) const {
     const auto found = std::ranges::find(interfaces, name, &Interface::name);
     return found == interfaces.end() ? nullptr : &*found;
-}
-
-std::string Machine::obstacle(const Card& wanted) const {
-    const bool works_by_uio = has(wanted.modules(), wanted.driver) && wanted.driver != "vfio-pci" &&
-                              !wanted.is_translated;
-    if (!wanted.use.empty() || wanted.is_bifurcated() || works_by_uio) {
-        return wanted.use;
-    }
-    for (const std::string& address : wanted.group) {
-        const Card* const other = card(address);
-        if (other == nullptr || !other->use.empty() || other->is_bifurcated() ||
-            !other->is_supported()) {
-            return "it shares its IOMMU group with " + address +
-                   ", which is bound to a kernel driver";
-        }
-    }
-    return {};
 }
 
 std::vector<unsigned> Machine::siblings(unsigned core) const {
@@ -192,18 +145,18 @@ std::vector<unsigned> Machine::choose_cores(std::size_t workers, const Words& ne
     return chosen;
 }
 
-Machine read_machine(const fs::path& root, std::vector<Interface> interfaces) {
+Machine read_machine(const fs::path& root, std::vector<Interface> interfaces, const Words& ports) {
     Machine machine{.root = root, .interfaces = std::move(interfaces)};
     read_cpus(machine);
     machine.topology = controlplane::read_topology(root);
     const std::vector<PollModeDriver> drivers = read_poll_mode_drivers(root);
     for (const std::string& address : names_in(root / kPciDevices)) {
         const fs::path device = root / kPciDevices / address;
-        if (file_text(device / "class").starts_with(kEthernetClass)) {
+        if (file_text(device / "class")
+                .starts_with(has(ports, address) ? kNetworkClass : kEthernetClass)) {
             machine.cards.push_back(read_card(machine, device, drivers));
         }
     }
-    keep_cards_that_await_an_address(machine);
     return machine;
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The cores and network cards of a machine, and which cards the machine needs for itself.
+// The cores and network cards of a machine.
 #pragma once
 
 #include <optional>
@@ -23,9 +23,9 @@ struct Card {
     Words missing_packages;                          // otherwise: packages that may have one
     bool has_iommu = false;
     bool is_translated = false;  // the IOMMU refuses physical addresses
-    Words group;      // other devices of its IOMMU group that vfio-pci cannot share it with
-    std::string use;  // why the kernel must keep it; empty: the router may have it
-    bool may_await_address = false;  // `use` is only a precaution
+    Words group;  // other devices of its IOMMU group that vfio-pci cannot share it with
+    bool has_network_driver = false;  // a kernel driver that creates an interface
+    bool has_virtual_functions = false;
 
     // Whether its kernel driver leaves it to DPDK.
     [[nodiscard]] bool is_bound() const;
@@ -52,8 +52,6 @@ struct Machine {
     // These two return nullptr if there is none.
     [[nodiscard]] const Card* card(const std::string& address) const;
     [[nodiscard]] const Interface* interface(const std::string& name) const;
-    // Why the router cannot have the card, also for the sake of its IOMMU group. Empty if it can.
-    [[nodiscard]] std::string obstacle(const Card& wanted) const;
     // The hardware threads of the same physical core, with `core` itself.
     [[nodiscard]] std::vector<unsigned> siblings(unsigned core) const;
     // A core for the control thread, then one for each of at most `workers` workers. The
@@ -61,6 +59,10 @@ struct Machine {
     [[nodiscard]] std::vector<unsigned> choose_cores(std::size_t workers, const Words& near) const;
 };
 
-[[nodiscard]] Machine read_machine(const fs::path& root, std::vector<Interface> interfaces);
+// Finds the Ethernet NICs, and any other network controllers among the PCI addresses `ports`. A
+// ConnectX-3, for example, does not report itself as an Ethernet controller.
+[[nodiscard]] Machine read_machine(const fs::path& root,
+                                   std::vector<Interface> interfaces,
+                                   const Words& ports = {});
 
 }  // namespace posthaste::tools::doctor

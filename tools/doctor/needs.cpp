@@ -195,6 +195,15 @@ RouterCheck ask_router(Words words, const std::string& path) {
 
 }  // namespace
 
+Words Needs::cards() const {
+    Words addresses;
+    for (const PortNeeds& port : ports) {
+        const Words parts = port.cards();
+        addresses.insert(addresses.end(), parts.begin(), parts.end());
+    }
+    return addresses;
+}
+
 bool Needs::has_only_sockets() const {
     return !ports.empty() && std::ranges::all_of(ports, [](const PortNeeds& port) {
         return port.device.name() == dataplane::kSocketDevice;

@@ -55,6 +55,8 @@ struct Needs {
     bool is_checked = false;    // posthaste has accepted the file
     bool is_of_router = false;  // a running router has told them; `path` is its admin socket
 
+    // The PCI addresses of all ports and bond members.
+    [[nodiscard]] std::vector<std::string> cards() const;
     // Such a router has other defaults; see controlplane/config/socket_defaults.h.
     [[nodiscard]] bool has_only_sockets() const;
 };

@@ -7,6 +7,7 @@
 
 #include "controlplane/config/config.h"
 #include "dataplane/ports/vdev.h"
+#include "tools/doctor/nic_guard.h"
 
 namespace posthaste::tools::doctor {
 namespace {
@@ -26,7 +27,8 @@ bool is_spare(const Machine& machine, const Interface& interface) {
     // The kernel's ifb and dummy modules make interfaces that lead nowhere.
     return !interface.name.starts_with("ifb") && !interface.name.starts_with("dummy") &&
            std::ranges::none_of(machine.cards, [&](const Card& card) {
-               return !card.use.empty() && has(card.interfaces, interface.name);
+               return has(card.interfaces, interface.name) &&
+                      NicGuard(machine, {}).check_alone(card).is_refused();
            });
 }
 
@@ -34,7 +36,7 @@ std::vector<OfferedPort> spare_ports(const Machine& machine) {
     std::vector<OfferedPort> ports;
     Words of_other_cards;  // interfaces of cards that DPDK cannot take
     for (const Card& card : machine.cards) {
-        if (card.is_supported() && machine.obstacle(card).empty() &&
+        if (card.is_supported() && !NicGuard(machine, {}).check(card).is_refused() &&
             dataplane::DeviceString(card.address).pci()) {
             ports.push_back(
                 {card.address,

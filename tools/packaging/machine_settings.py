@@ -12,10 +12,11 @@ import subprocess
 import sys
 from collections.abc import Callable
 
-from service_steps import NETWORK_CLASS, PCI, Refused, cards_of, pci_address, read_settings
+from service_steps import PCI, Refused, cards_of, pci_address, read_settings
 
 ROUTER_FILE = pathlib.Path("/etc/posthaste/posthaste.ini")
 NETWORK_FILE = pathlib.Path("/etc/systemd/network/10-management.network")
+ETHERNET_CLASS = "0x0200"
 HOST = r"[A-Za-z0-9]([A-Za-z0-9.-]{0,62}[A-Za-z0-9])?"
 MAC = r"[0-9A-Fa-f]{2}([:-][0-9A-Fa-f]{2}){5}"
 
@@ -86,7 +87,7 @@ def read_machine(path: pathlib.Path) -> dict[str, str]:
 def default_interface() -> str | None:
     """The first card that is no port of the router."""
     cards = sorted(card.name for card in PCI.glob("devices/*")
-                   if (card / "class").read_text().startswith(NETWORK_CLASS + "00"))
+                   if (card / "class").read_text().startswith(ETHERNET_CLASS))
     if not cards:
         return "eth0"  # as in Hyper-V, whose cards are not on a PCI bus
     ports = cards_of(read_settings(ROUTER_FILE)) if ROUTER_FILE.exists() else []

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The kernel module that the service gives a card. The cards are folders, and `ip` and `modprobe`
-are scripts."""
-import json
-
+"""The kernel module that the service gives a card. The cards are folders, and `modprobe` is a
+script."""
 import pytest
 
 import service_steps
@@ -29,7 +27,7 @@ class Host:
         (self.folder / name).write_text(f"#!/bin/sh\n{text}\n")
         (self.folder / name).chmod(0o755)
 
-    def prepare(self, ids, driver="", iommu=False, address=None):
+    def prepare(self, ids, driver="", iommu=False):
         """Returns the modules that the card was bound to."""
         (self.card / "net/eth1").mkdir(parents=True)
         for name, text in zip(("class", "vendor", "device"), ("0x020000", *ids)):
@@ -39,8 +37,6 @@ class Host:
         if driver:
             (self.folder / driver).mkdir()
             (self.card / "driver").symlink_to(self.folder / driver)
-        addresses = [{"scope": "global", **address}] if address else []
-        self.script("ip", f"echo '{json.dumps([{'addr_info': addresses}])}'")
         service_steps.prepare_card(self.card)
         return self.bound
 
@@ -77,16 +73,6 @@ def test_igb_uio_is_loaded_with_write_combining(host):
 def test_vfio_serves_without_an_iommu_if_that_mode_is_on(host):
     service_steps.NO_IOMMU_MODE.write_text("Y\n")
     assert host.prepare(ENA, "ena") == ["vfio-pci"]
-
-
-def test_a_mellanox_card_with_an_address_of_the_kernel_is_refused(host):
-    with pytest.raises(service_steps.Refused, match="as eth1, for the address 192.0.2.1"):
-        host.prepare(CONNECTX_5, "mlx5_core", address={"local": "192.0.2.1"})
-
-
-def test_a_router_advertisement_does_not_keep_a_mellanox_card_from_the_next_start(host):
-    advertised = {"local": "2001:db8::1", "dynamic": True, "mngtmpaddr": True}
-    assert host.prepare(CONNECTX_5, "mlx5_core", address=advertised) == []
 
 
 def test_the_members_of_a_bond_are_cards_of_the_file(tmp_path):

@@ -6,6 +6,7 @@
 
 #include "tests/support/scratch_directory.h"
 #include "tools/doctor/checks.h"
+#include "tools/doctor/nic_guard.h"
 #include "tools/doctor/offer.h"
 
 namespace posthaste::tools::doctor {
@@ -126,6 +127,31 @@ class doctor : public testing::Test {
 
     std::string offer() { return offer_ini(read_machine(root.path(), interfaces)).value_or(""); }
 
+    // What the service learns about the first of its NICs, as "USE: CAUSE".
+    std::string verdict(const Words& ports = {kFirst}) {
+        constexpr std::array kUses = {"free", "unsettled", "expected", "certain"};
+        const Machine machine = read_machine(root.path(), interfaces, ports);
+        const NicVerdict found = NicGuard(machine, ports).check_for_binding(ports.front());
+        EXPECT_EQ(found.fix.empty(), !found.is_refused());
+        return kUses.at(static_cast<std::size_t>(found.use)) +
+               (found.cause.empty() ? "" : ": " + found.cause);
+    }
+
+    // A booting machine: eth0 is its management NIC, and eth1 is meant for the router.
+    void boot(Model model = kX520, const std::string& driver = "ixgbe") {
+        card(kFirst, model, driver, "eth1");
+        card(kSecond, kX520, "ixgbe", "eth0");
+        interfaces = {{.name = "eth0", .index = 2, .is_up = true},
+                      {.name = "eth1", .index = 3, .is_up = true, .has_carrier = true}};
+    }
+
+    void networkd(int index, const std::string& text) {
+        const std::string file = "etc/systemd/network/" + std::to_string(index) + ".network";
+        write(file, text);
+        write("run/systemd/netif/links/" + std::to_string(index),
+              "ADMIN_STATE=configuring\nNETWORK_FILE=/" + file);
+    }
+
     support::ScratchDirectory root;
     std::vector<Interface> interfaces = {
         {.name = "eth0", .is_up = true, .has_default_route = true, .addresses = {"192.0.2.9/24"}},
@@ -177,6 +203,110 @@ TEST_F(doctor, a_spare_card_of_the_same_iommu_group_is_bound_too_but_no_bridge) 
     iommu_group({kFirst, kSecond, "0000:00:01.0"});
     EXPECT_HAS(complaints(kCardPort), "--bind=vfio-pci " + kSecond);
     EXPECT_LACKS(complaints(kCardPort), "00:01.0");
+}
+
+TEST_F(doctor, the_service_binds_an_iommu_group_only_if_all_its_nics_are_ports) {
+    card(kFirst, kX520, "ixgbe", "eth1");
+    card(kSecond, kX520, "ixgbe", "eth2");
+    iommu_group({kFirst, kSecond});
+    EXPECT_HAS(verdict(), "certain: it shares its IOMMU group with " + kSecond);
+    EXPECT_EQ(verdict({kFirst, kSecond}), "free");
+    write("lib/systemd/system/posthaste.service");
+    Needs needs = needs_of(kCardPort + "[port b]\ndevice = 03:00.1");
+    needs.path = kDefaultConfig;
+    EXPECT_LACKS(complaints(needs), "problem");
+    bind(kFirst, "vfio-pci");
+    EXPECT_HAS(verdict(), "certain: it shares");
+    bind(kSecond, "pci-stub");
+    EXPECT_EQ(verdict(), "free");
+    write(kDevices + kSecond + "/class", "0x010802");
+    bind(kSecond, "nvme");
+    EXPECT_HAS(verdict({kFirst, kSecond}), "certain: it shares");
+    EXPECT_EQ(verdict({kSecond}), "certain: it is not a NIC");
+}
+
+TEST_F(doctor, a_nic_without_an_interface_is_elsewhere_unless_no_driver_would_create_one) {
+    card(kFirst, kX520, "ixgbe");
+    EXPECT_EQ(verdict(), "certain: its interface is in another network namespace");
+    bind(kFirst, "pci-stub");
+    EXPECT_EQ(verdict(), "free");
+    bind(kFirst, "virtio-pci");
+    write(kDevices + kFirst + "/virtio0/device");
+    EXPECT_EQ(verdict(), "free");
+    link(root / (kDevices + kFirst + "/virtio0/driver"), "../virtio_net");
+    EXPECT_HAS(verdict(), "another network namespace");
+}
+
+TEST_F(doctor, a_nic_that_is_up_may_be_for_management_until_another_one_is) {
+    boot();
+    interfaces[0].has_carrier = true;
+    EXPECT_HAS(verdict(), "expected: eth1 is up, and no NIC has a management address");
+    write(kDevices + kSecond + "/sriov_numvfs", "2");
+    interfaces.push_back({.name = "docker0", .addresses = {"172.17.0.1/16"}});
+    EXPECT_HAS(verdict(), "expected");
+    interfaces[1].is_up = false;
+    EXPECT_HAS(verdict(), "unsettled");
+    interfaces[1].is_up = true;
+    interfaces[0].addresses = {"192.0.2.9/24"};
+    EXPECT_EQ(verdict(), "free");
+}
+
+TEST_F(doctor, a_management_link_that_is_down_refuses_only_its_own_nic) {
+    boot();
+    EXPECT_HAS(verdict(), "unsettled");
+    EXPECT_LACKS(complaints(kCardPort), "in use by the kernel");
+    EXPECT_HAS(verdict({kSecond}), "expected: eth0 is up");
+    interfaces[1].has_dhcp_client = true;
+    EXPECT_HAS(verdict(), "expected: eth1 waits for an address");
+    interfaces[0].has_default_route = true;
+    EXPECT_HAS(verdict(), "unsettled");
+    bind(kFirst, "vfio-pci");
+    EXPECT_EQ(verdict(), "free");
+}
+
+TEST_F(doctor, the_settings_of_networkd_tell_the_management_nic_from_the_ports) {
+    boot();
+    interfaces[1].has_carrier = false;
+    networkd(2, "[Match]\r\nPath = pci-" + kSecond + "\r\n[Network]\r\nDHCP = yes\r\n");
+    networkd(3, "[Match]\nName=eth*\n[Network]\n#DHCP=yes\nLinkLocalAddressing=no");
+    EXPECT_EQ(verdict(), "free");
+    EXPECT_EQ(verdict({kSecond}),
+              "expected: eth0 is about to be configured by /etc/systemd/network/2.network");
+    write("etc/systemd/network/3.network.d/more.conf", "[Network]\nDHCP=ipv4");
+    EXPECT_HAS(verdict(), "expected: eth1 waits for an address");
+    interfaces.push_back({.name = "wg0", .has_default_route = true});
+    EXPECT_HAS(verdict(), "unsettled");
+    EXPECT_HAS(verdict({kSecond}), "expected: eth0 is about");
+    write("run/systemd/netif/links/2", "ADMIN_STATE=pending");
+    EXPECT_HAS(verdict({kSecond}), "unsettled");
+    write("run/systemd/netif/links/2", "ADMIN_STATE=unmanaged");
+    EXPECT_EQ(verdict({kSecond}), "free");
+}
+
+TEST_F(doctor, an_interface_that_ifupdown_will_start_is_refused_while_it_is_still_down) {
+    card(kFirst, kX520, "ixgbe", "eth2");
+    write("etc/network/interfaces", "#auto eth2\nauto lo eth21\niface eth2 inet dhcp");
+    EXPECT_EQ(verdict(), "free");
+    write("etc/network/interfaces.d/start", "allow-hotplug eth2");
+    EXPECT_EQ(verdict(), "expected: eth2 is about to be configured by /etc/network/interfaces");
+    write("etc/network/interfaces", "iface eth2 inet manual");
+    EXPECT_EQ(verdict(), "free");
+}
+
+TEST_F(doctor, a_mellanox_port_may_have_virtual_functions_and_an_advertised_address) {
+    boot(kConnectX5, "mlx5_core");
+    write(kDevices + kFirst + "/sriov_numvfs", "2");
+    write(kDevices + kFirst + "/class", "0x028000");
+    iommu_group({kFirst, kSecond});
+    interfaces[0].has_carrier = true;
+    interfaces[1].has_default_route = true;
+    interfaces[1].addresses = interfaces[1].advertised = {"2001:db8::1/64"};
+    EXPECT_HAS(verdict(), "unsettled");
+    EXPECT_HAS(verdict({kSecond, kFirst}), "certain: it shares");
+    fs::remove(root / (kDevices + kSecond + "/iommu_group"));
+    EXPECT_HAS(verdict({kSecond, kFirst}), "expected: eth0 is up");
+    interfaces[1].addresses.emplace_back("192.0.2.9/24");
+    EXPECT_EQ(verdict(), "certain: eth1 has the default route");
 }
 
 TEST_F(doctor, without_an_iommu_the_module_depends_on_card_and_kernel) {
