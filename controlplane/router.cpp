@@ -30,6 +30,7 @@
 #include "controlplane/monitoring/limits_module.h"
 #include "controlplane/monitoring/memory_module.h"
 #include "controlplane/monitoring/monitoring_module.h"
+#include "controlplane/neighbours/gateways_module.h"
 #include "controlplane/neighbours/neighbours_module.h"
 #include "controlplane/peers/peers_module.h"
 #include "controlplane/policy/policy_module.h"
@@ -76,6 +77,7 @@ using AllModules = ModuleKinds<Tables,
                                PortCommands,
                                BondsModule,
                                NeighboursModule,
+                               GatewaysModule,
                                SharedAddressModule,
                                PolicyModule,
                                RateLimitModule,
@@ -212,6 +214,7 @@ void Router::add_network() {
     add<PortCommands>({config_, clock_, ports, workers, io, tables.rib(), cpus_});
     add<BondsModule>({ports});
     add<NeighboursModule>({config_, clock_, *publisher_, io, ports});
+    add<GatewaysModule>({ports, get<NeighboursModule>()});
     add<SharedAddressModule>({config_,
                               clock_,
                               *publisher_,

@@ -30,6 +30,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} bond {{ $labels.port }}: {{ $labels.member }} is down"
           description: Check its cable and the switch. See posthastectl show bonds.
+      - alert: PosthasteGatewaySilent
+        expr: posthaste_port_silent_gateways > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} port {{ $labels.port }}: a gateway does not answer"
+          description: Check its address and the VLAN of the port. Run posthastectl check.
       - alert: PosthasteStoreFails
         expr: posthaste_store_failing == 1
         for: 1m
@@ -125,7 +132,7 @@ groups:
       - alert: PosthasteWarningFinding
         expr: >-
           posthaste_health_findings{severity="warning",
-          code!="bond_member_down",
+          code!~"bond_member_down|gateway_silent",
           code!~"routes_behind|routes_left_out|capabilities_left_out|claims_refused",
           code!~"table_fills|overloaded|frames_missed|member_failed|reload_refused|config_invalid"}
           > 0

@@ -118,6 +118,14 @@ void Neighbours::ask_host(std::uint16_t port, const routing::IpAddress& ip, cons
     }
 }
 
+void Neighbours::ask_gateway(const NeighbourKey& gateway) {
+    const Port& port = ports_[gateway.port];
+    if (const auto source = port.settings.source_for(gateway.ip); source && port.up) {
+        send(gateway.port, make_request(port.side_of(*source), *source, gateway.ip, nullptr));
+        ++counters_.requests;
+    }
+}
+
 // A silent router gets no message that would start the next try, so its interval does not grow.
 void Neighbours::fail(Place at, std::uint64_t now_ms) {
     Entry& entry = at->second;

@@ -68,10 +68,11 @@ class Site:
         self.numbers = range(1, count + 1)
         self.changes: dict[int, list[Changes]] = {n: [changes or {}] for n in self.numbers}
         self.hosts: dict[int, Namespace] = {}
-        self._gateway: Namespace | None = None
         self._subnets = 0
         self._key = base64.b64encode(lab.dice.randbytes(32)).decode()
         self.routers = {number: self._make_router(number) for number in self.numbers}
+        self.gateway = self._edge_host("gw", GATEWAY)  # of the routers, at the bridge port gw
+        self.gateway.sysctl(net__ipv4__ip_forward=1)
 
     def private_file(self, name: str, text: str) -> pathlib.Path:
         path: pathlib.Path = self.lab.folder / name
@@ -197,14 +198,6 @@ class Site:
         if number not in self.hosts:
             self.hosts[number] = self._edge_host(f"h{number}", f"10.7.0.{10 + number}")
         return self.hosts[number]
-
-    @property
-    def gateway(self) -> Namespace:
-        """The routers' gateway, at the bridge port gw. Made at the first use."""
-        if self._gateway is None:
-            self._gateway = self._edge_host("gw", GATEWAY)
-            self._gateway.sysctl(net__ipv4__ip_forward=1)
-        return self._gateway
 
     def _edge_host(self, name: str, address: str) -> Namespace:
         space: Namespace = self.lab.namespace(name)

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""`check` warns of conditions that do harm only at the next restart or move."""
+"""`check` warns of conditions that do no harm yet, or only to some agents."""
 import pytest
 
-from lab.site import R2
+from lab.metrics import moving
+from lab.site import GATEWAY, R2
 
 
 def warning_routers(site, code, seconds):
@@ -30,6 +31,50 @@ def test_a_router_warns_while_none_of_its_seeds_is_alive(opened_site, end):
         assert site.routers[2].command("check")["ready"]
     site.lab.clock.let_pass(2)
     assert not warning_routers(site, "no_live_seed", 2)
+
+
+def test_a_gateway_that_does_not_exist_is_reported_within_thirty_seconds(opened_site):
+    site, _ = opened_site
+    site.configure(2, {"port edge": {"gateway": "10.7.0.253"}})
+    site.configure(3, {"port edge": {"routes": f"10.8.0.0/16 via {GATEWAY} 10.7.0.252"}})
+    began = site.lab.clock.now()
+    site.start()
+    assert not warning_routers(site, "gateway_silent", 15)
+    site.lab.clock.let_pass(began + 29 - site.lab.clock.now())
+    assert warning_routers(site, "gateway_silent", 1) == {2, 3}
+    for number, gateway in ((2, "10.7.0.253"), (3, "10.7.0.252")):
+        checked = site.routers[number].command("check")
+        found, = checked["findings"]
+        assert checked["ready"] and f"port edge: gateway {gateway} does not" in found["text"]
+        assert site.routers[number].log_text().count("does not answer") == 1
+    site.configure(2, {"port edge": {"gateway": GATEWAY}})
+    site.routers[2].command("reload")
+    site.lab.clock.let_pass(1)
+    assert warning_routers(site, "gateway_silent", 30) == {3}
+
+
+@pytest.mark.parametrize("fault", ["cannot_hear", "cannot_send"])
+def test_a_port_that_works_one_way_only_loses_its_gateway(opened_site, fault):
+    site, _ = opened_site
+    site.start()
+    assert not warning_routers(site, "gateway_silent", 60), "the network is only quiet"
+    with moving(site.routers[3], "edge", port_silent_gateways=1):
+        broken = getattr(site.faults, fault)(3, "edge")
+        assert warning_routers(site, "gateway_silent", 29) == {3}
+    broken.undo()
+    site.lab.clock.let_pass(2)
+    assert not warning_routers(site, "gateway_silent", 2)
+    assert "answers again" in site.routers[3].log_text()
+
+
+def test_a_port_without_a_link_does_not_blame_its_gateway(opened_site):
+    site, _ = opened_site
+    site.start()
+    site.switch.set_port("e3", "down")
+    assert not warning_routers(site, "gateway_silent", 60)
+    assert "port_down" in site.routers[3].findings()
+    site.switch.set_port("e3", "up")
+    assert not warning_routers(site, "gateway_silent", 30)
 
 
 def test_a_reload_raises_and_clears_the_warning_about_seeds(opened_site):

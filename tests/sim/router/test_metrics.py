@@ -19,7 +19,8 @@ from sim.sites.virtual_site import VirtualSite
 
 TESTS = pathlib.Path(__file__).resolve().parents[2]
 OPEN = {"port edge": {"identity": None, "source_check": None, "shared_address": None,
-                      "shared_address_priority": None}, "cluster": {"routers_max": 4}}
+                      "shared_address_priority": None, "gateway": None},
+        "cluster": {"routers_max": 4}}
 ETHERNET_IP_UDP = 42
 
 
