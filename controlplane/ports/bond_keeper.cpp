@@ -12,8 +12,11 @@ using dataplane::MemberStep;
 
 std::string member_text(const dataplane::BondMember& member) {
     const std::string subject = "member " + member.name;
-    if (member.is_abandoned) {
-        return subject + " is out of service: " + dataplane::kAbandonedAdvice;
+    if (is_lost(member.device_state)) {
+        return subject + " is out of service: " + lost_device_text(member.device_state);
+    }
+    if (member.device_state == dataplane::DeviceState::silent) {
+        return subject + " does not answer on the PCI bus";
     }
     if (member.is_excluded) {
         return subject +
@@ -36,7 +39,7 @@ std::string member_text(const dataplane::BondMember& member) {
         case MemberState::failed:
             break;
     }
-    return subject + " is being reset, or its device is gone; see show log";
+    return subject + " is being reset; see show log";
 }
 
 BondKeeper::BondKeeper(const Parts& parts, std::string port, std::unique_ptr<dataplane::Bond> bond)
@@ -101,7 +104,7 @@ void BondKeeper::submit(const MemberStep& step) {
         return [this, step, done = bond_->run(step)] {
             bond_->end(step, done.has_value(), parts_.clock.now_ms());
             const std::string member = "port " + port_ + ": member " + (*bond_)[step.member].name;
-            if (!done.has_value() && (*bond_)[step.member].is_abandoned) {
+            if (!done.has_value() && is_lost((*bond_)[step.member].device_state)) {
                 log_error(done.error() + "; " + member_text((*bond_)[step.member]));
             } else if (!done.has_value()) {
                 log_at(

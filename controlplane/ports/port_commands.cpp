@@ -121,8 +121,8 @@ void report_queue_problems(const PortSlot& slot, const DeviceQueues& queues, Jso
             port["refuses_frames"] = true;
         }
     }
-    if (slot.bond == nullptr && slot.device->state() == dataplane::DeviceState::abandoned) {
-        port["is_abandoned"] = true;
+    if (slot.bond == nullptr && is_lost(slot.device->state())) {
+        port["out_of_service"] = lost_device_text(slot.device->state());
     }
     if (slot.peer_queues && slot.peer_queues->rx > slot.device->device_rx_queues()) {
         port["has_unread_queues"] = true;

@@ -218,17 +218,18 @@ void Bond::refresh() noexcept {
     std::uint16_t mtu = options_.mtu;
     for (const auto& member : members_) {
         MemberStatus status;
+        BondMember& shown = member->shown;
+        shown.device_state = member->busy ? shown.device_state : member->port->state();
         if (member->busy) {
             status.state = member->shown.status.state == MemberState::failed ? MemberState::failed
                                                                              : MemberState::no_link;
-        } else if (member->gone || member->shown.is_excluded ||
-                   member->port->state() != DeviceState::works || !member->port->started()) {
+        } else if (shown.is_excluded || shown.device_state != DeviceState::works ||
+                   !member->port->started()) {
             status.state = MemberState::failed;
         } else if (member->joined && can_work(*member)) {
             status = device_.status_of(member->port->ethdev());
             mtu = std::min(mtu, member->port->mtu());
         }
-        BondMember& shown = member->shown;
         shown.failures += is_usable(shown.status.state) && !is_usable(status.state) ? 1 : 0;
         shown.status = status;
     }
@@ -244,7 +245,7 @@ bool Bond::carries_frames() const noexcept {
 
 PortStats Bond::stats(std::size_t member) noexcept {
     Member& one = *members_[member];
-    if (!one.busy && !one.gone) {
+    if (!one.busy) {
         one.stats = one.port->stats();
     }
     return one.stats;
@@ -252,7 +253,7 @@ PortStats Bond::stats(std::size_t member) noexcept {
 
 const Xstats& Bond::xstats(std::size_t member) {
     Member& one = *members_[member];
-    if (!one.busy && !one.gone) {
+    if (!one.busy) {
         one.xstats = one.port->xstats();
     }
     return one.xstats;
@@ -308,7 +309,7 @@ void Bond::run_timers() const noexcept {
 }
 
 void Bond::request_repair(std::size_t member, DeviceState need) noexcept {
-    if (const Member& one = *members_[member]; !one.busy && !one.gone) {
+    if (const Member& one = *members_[member]; !one.busy) {
         change_device_state(one.port->ethdev(), DeviceState::works, need);
     }
 }
@@ -326,13 +327,13 @@ std::optional<MemberStep> Bond::next_step(std::uint64_t now_ms) const noexcept {
         if (member.joined && !can_work(member)) {
             return MemberStep{MemberStep::Kind::leave, i};
         }
-        if (member.joined || member.gone || now_ms < member.retry_at_ms) {
+        if (member.joined || now_ms < member.retry_at_ms) {
             continue;
         }
         const DeviceState state = member.port->state();
         if (state == DeviceState::needs_restart) {
             step = MemberStep{MemberStep::Kind::restart, i};
-        } else if (is_broken(state)) {
+        } else if (member.port->awaits_reset()) {
             step = MemberStep{MemberStep::Kind::reset, i};
         } else if (can_work(member)) {
             step = MemberStep{MemberStep::Kind::join, i};
@@ -353,7 +354,6 @@ void Bond::begin(const MemberStep& step) {
     Member& member = *members_[step.member];
     member.busy = true;
     if (is_repair(step)) {
-        member.gone = member.port->state() == DeviceState::gone;
         // Move the device to a new Port for the repair. Another thread runs the repair, and must
         // not change the old Port, which model() may return.
         member.port = member.port->hand_over();
@@ -390,7 +390,7 @@ Bond::Done Bond::run(const MemberStep& step) {
 void Bond::end(const MemberStep& step, bool succeeded, std::uint64_t now_ms) {
     Member& member = *members_[step.member];
     member.busy = false;
-    member.shown.is_abandoned = member.port->state() == DeviceState::abandoned;
+    member.shown.device_state = member.port->state();
     member.joined = succeeded && step.kind == MemberStep::Kind::join;
     member.retry_at_ms = succeeded ? 0 : now_ms + kRetryMs;
     member.port->set_groups(options_.groups);

@@ -36,7 +36,7 @@ struct BondMember {
     MemberStatus status{};
     std::uint64_t failures = 0;  // how often it ceased to be active or on standby
     bool is_excluded = false;    // taken out of the bond by Bond::set_excluded()
-    bool is_abandoned = false;   // a reset failed, and calling its driver could crash
+    DeviceState device_state = DeviceState::works;  // as last seen outside a MemberStep
 };
 
 struct MemberStep {
@@ -133,7 +133,6 @@ class Bond {
         bool on_interface = false;  // has a kernel interface; DPDK does not see its link state
         bool joined = false;
         bool busy = false;  // a MemberStep is in progress: only run() may use `port` and `hooks`
-        bool gone = false;
         std::uint64_t retry_at_ms = 0;
     };
 

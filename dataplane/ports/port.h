@@ -23,6 +23,7 @@
 #include "dataplane/ports/link_settings.h"
 #include "dataplane/ports/packet_sockets.h"
 #include "dataplane/ports/peer_queues.h"
+#include "dataplane/ports/queue_callbacks.h"
 #include "dataplane/ports/receive_filters.h"
 #include "dataplane/ports/vdev.h"
 #include "routing/base/address.h"
@@ -175,13 +176,17 @@ class Port {
     void set_groups(std::vector<routing::Mac> groups);
 
     [[nodiscard]] DeviceState state() const noexcept;
+
+    // A lost device needs one reset(), which closes it.
+    [[nodiscard]] bool awaits_reset() const noexcept { return !lost_as_ && is_broken(state()); }
+
     // First step of a reset; call it when no lcore uses the port. Returns a new Port that owns the
     // device and the handoff rings; this one keeps only its description. A reset may take seconds,
     // so another thread calls reset() on the new Port. The new Port replaces this one even if
     // reset() fails.
     [[nodiscard]] std::unique_ptr<Port> hand_over();
     // Resets, configures and starts the device, or opens it again if its interface was replaced. A
-    // device that was removed is closed, and one that needs only a restart is stopped instead of
+    // lost device is closed and released, and one that needs only a restart is stopped instead of
     // reset. After a failure, state() tells whether to retry.
     [[nodiscard]] tl::expected<void, std::string> reset();
     // Runs DPDK's timers, which some drivers use to check their device (ena). Call it often, on the
@@ -263,7 +268,8 @@ class Port {
     bool started_ = false;
     bool stopped_once_ = false;
     bool has_spare_queues_ = false;
-    bool is_abandoned_ = false;
+    std::optional<DeviceState> lost_as_;  // set once the Port has given its device up for good
+    std::unique_ptr<QueueCallbacks> host_vlan_;  // see ReceiveFilters::ignore_host_vlan()
     std::unique_ptr<LinkMonitor> link_monitor_;  // only for started NICs
     std::unique_ptr<VhostQueues> vhost_;         // only for vhost ports
     DeviceCounters counters_;

@@ -2,6 +2,7 @@
 #include "tests/support/stand_in_card.h"
 
 #include <poll.h>
+#include <rte_dev.h>
 #include <rte_mbuf.h>
 #include <rte_version.h>
 
@@ -45,6 +46,7 @@ constexpr auto kCardModels = std::to_array<CardModel>({
      .refill = 32,
      .untrusted = true,
      .asks_host = true},
+    {.name = "igbvf", .driver = "net_e1000_igb_vf", .has_filters = false},
     {.name = "ice",
      .driver = "net_ice",
      .refill = 64,
@@ -83,6 +85,14 @@ const CardModel*& chosen_model() {
     static const char* const name = std::getenv("POSTHASTE_STAND_IN");
     static const CardModel* model = model_named(name == nullptr ? "" : name);
     return model;
+}
+
+// What pci_hot_unplug_handler() does. The function is exported only for drivers.
+void request_device(std::uint16_t ethdev) {
+    std::array<char, RTE_ETH_NAME_MAX_LEN> name{};
+    (void)rte_eth_dev_get_name_by_port(ethdev, name.data());
+    reinterpret_cast<void (*)(const char*, rte_dev_event_type)>(
+        dlsym(RTLD_DEFAULT, "rte_dev_event_callback_process"))(name.data(), RTE_DEV_EVENT_REMOVE);
 }
 
 CardMac mac_at(const std::uint8_t* bytes) {
@@ -141,6 +151,10 @@ void StandInCard::obey(std::string_view order) {
         event = RTE_ETH_EVENT_RECOVERY_SUCCESS;
     } else if (order == "reset") {
         event = RTE_ETH_EVENT_INTR_RESET;
+    } else if (order == "strips-tags") {
+        strips_tags = true;
+    } else if (order == "unbind") {
+        request_device(ethdev);
     } else if (order == "resets-fail" || order == "resets-work") {
         resets_fail = order == "resets-fail";
     } else if (order == "host-hangs" || order == "host-answers") {
@@ -170,11 +184,17 @@ std::uint16_t StandInCard::receive(void* queue, rte_mbuf** frames, std::uint16_t
     }
     const auto asked = static_cast<std::uint16_t>(most);
     std::uint16_t count = asked == 0 ? 0 : poll(queue, frames, asked);
+    // Before a callback sees the frames, and again for those that af_packet's callback has read.
+    const auto strip_tags = [&] {
+        std::for_each_n(frames, strips_tags ? count : 0, rte_vlan_strip);
+    };
+    strip_tags();
     for (const auto& [number, reader] : readers) {
         if (rte_eth_fp_ops[ethdev].rxq.data[number] == queue) {
             count = reader.first(ethdev, number, frames, count, asked, reader.second);
         }
     }
+    strip_tags();
     used += count;
     std::uint16_t kept = 0;
     for (std::uint16_t i = 0; i < count; ++i) {

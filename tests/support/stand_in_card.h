@@ -85,6 +85,8 @@ struct StandInCard {
     // "queue-stalls": the same, until a stop. "queue-breaks": the same, permanently.
     // "firmware-hangs": like "host-hangs", but link queries hang too.
     // "pause", "resume": in between, no queue accepts frames, and rx_xoff_packets rises.
+    // "strips-tags": from now on, it reports VLAN tags in the mbuf instead of in the frame.
+    // "unbind": the kernel asks for the device, as vfio-pci does.
     // Takes the lock itself.
     void obey(std::string_view order);
 
@@ -107,6 +109,7 @@ struct StandInCard {
     bool started = false;
     bool recovering = false;
     bool resets_fail = false;
+    bool strips_tags = false;
     std::atomic<bool> half_reset{false};  // a reset has failed
 
     CardMac own{};

@@ -12,6 +12,8 @@ import re
 import resource
 import socket
 import subprocess
+import threading
+import time
 import traceback
 from typing import Any
 
@@ -59,8 +61,7 @@ def reserve(case: dict[str, Any]) -> None:
     if case["pages"] == "service":
         service_steps.prepare(INI)
         return
-    for card in service_steps.cards_of(service_steps.read_settings(INI)):
-        service_steps.prepare_card(service_steps.PCI / "devices" / card)
+    service_steps.prepare_cards(service_steps.cards_of(service_steps.read_settings(INI)))
     plan = json.loads(run("posthaste", "--print-plan", INI).stdout)
     if case["pages"] == "even":
         service_steps.reserve_hugepages(plan["hugepages_mb"])
@@ -97,7 +98,49 @@ def forwards() -> bool:
     return True
 
 
-def start(seen: dict[str, Any]) -> None:
+def cut_power(nic: pathlib.Path) -> None:
+    """Turns the NIC's slot off, and its interrupts with it, so that the kernel is not told."""
+    slot_control, power_and_lights_off = 0x6c, 0x17c0  # of QEMU's pcie-root-port
+    with (nic.resolve().parent / "config").open("r+b", buffering=0) as root_port:
+        root_port.seek(slot_control)
+        root_port.write(power_and_lights_off.to_bytes(2, "little"))
+
+
+def await_lost_nics(count: int) -> None:
+    deadline = time.monotonic() + PATIENCE_SECONDS
+    while check().count("the device is gone") < count and time.monotonic() < deadline:
+        pass
+
+
+def take_back(case: dict[str, Any], seen: dict[str, Any]) -> None:
+    """Unbinds the bond's active member, and then removes the NIC of the other port."""
+    single, active, _ = (service_steps.PCI / "devices" / card
+                         for card in service_steps.cards_of(service_steps.read_settings(INI)))
+
+    def write(file: pathlib.Path, text: str) -> bool:
+        """The kernel waits in this write until the router has released the NIC."""
+        writer = threading.Thread(target=file.write_text, args=(text,), daemon=True)
+        began = time.monotonic()
+        writer.start()
+        writer.join(PATIENCE_SECONDS)
+        seen[f"{file.name}_seconds"] = time.monotonic() - began
+        return not writer.is_alive()
+    seen["unbound"] = write(active / "driver/unbind", active.name)
+    await_lost_nics(1)
+    seen["forwards_afterwards"] = forwards()
+    if case["vanishes"]:
+        cut_power(single)
+    else:
+        seen["removed"] = write(single / "remove", "1")
+    await_lost_nics(2)
+    seen["findings"] = json.loads(check())["findings"]
+
+
+def check() -> str:
+    return run("posthastectl", "-j", "-t", "60", "check").stdout
+
+
+def start(case: dict[str, Any], seen: dict[str, Any]) -> None:
     run_as_root("ip", "neigh", "flush", "dev", "eth0")  # the addresses have moved to other cards
     with subprocess.Popen(["posthaste", INI], stderr=subprocess.PIPE, text=True,
                           **as_service()) as router:
@@ -113,9 +156,13 @@ def start(seen: dict[str, Any]) -> None:
                 for what in ("memory", "lcores"):
                     shown = run("posthastectl", "-j", "-t", "60", "show", what)
                     seen[what] = json.loads(shown.stdout)
+                if case["backup"] is not None:
+                    take_back(case, seen)
         finally:
+            began = time.monotonic()
             router.terminate()
             seen["log"] += router.stderr.read()
+            seen["stop_seconds"] = time.monotonic() - began
     seen["status"] = router.returncode
 
 
@@ -138,7 +185,7 @@ def try_case(case: dict[str, Any], seen: dict[str, Any]) -> None:
         checked = run("posthaste", "--check", INI)
     seen["check"] = {"status": checked.returncode, "text": checked.stdout + checked.stderr}
     if checked.returncode == 0:
-        start(seen)
+        start(case, seen)
 
 
 def main() -> None:

@@ -7,7 +7,7 @@ import itertools
 
 import pytest
 
-from vm.numa_server import NO_NODE, Case, Server, assert_started
+from vm.numa_server import NO_NODE, Case, Server, assert_released, assert_started
 
 AGENTS = (10_000, 50_000, 1_000_000, 1_000, 100_000, 20_000, 500_000, 200_000)
 
@@ -60,3 +60,10 @@ def test_a_card_on_a_node_without_memory_is_refused_with_a_cure_that_works() -> 
     seen, = server.run([case])
     assert "is on NUMA node 1, which has no memory" in seen["refusal"]
     assert_started(server, case, seen)
+
+
+@pytest.mark.parametrize("iommu", [True, False])
+def test_the_kernel_takes_nics_back(iommu: bool) -> None:
+    """The UIO driver does not wait for the router, and unmaps the registers of a removed NIC."""
+    case = Case((0, 1), 1_000, backup=NO_NODE)
+    assert_released(case, *Server((768, 512), iommu=iommu).run([case]))

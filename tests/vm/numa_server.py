@@ -53,6 +53,10 @@ class Case:
     more: str = ""  # further lines for [eal], or further sections
     bond: tuple[int, ...] = ()  # the nodes of the members of an LACP bond with two VLANs
     doctor: bool = False
+    # The second port is an active-backup bond, with the card of this node as its backup. The kernel
+    # then takes the active member back, and removes the NIC of the first port.
+    backup: int | None = None
+    vanishes: bool = False  # instead, that NIC leaves the bus without the kernel's notice
 
     def ini(self) -> str:
         workers = len(self.cores) - 1 if self.cores else 2
@@ -60,6 +64,10 @@ class Case:
         ports = "".join(f"[port p{number}]\ndevice = {card_on(node)}\nrole = edge\n"
                         f"addresses = 10.{number}.0.1/24\nlink_wait_ms = 1\n"
                         for number, node in enumerate(self.cards, 1))
+        if self.backup is not None:
+            active = card_on(self.cards[1])
+            ports = ports.replace(f"device = {active}", "bond = active-backup\n"
+                                  f"members = {active}, {card_on(self.backup)}")
         if self.bond:
             ports += (f"[port p3]\nbond = lacp\nmembers = {', '.join(map(card_on, self.bond))}\n"
                       "vlan = 3\nrole = edge\naddresses = 10.3.0.1/24\nlink_wait_ms = 1\n"
@@ -177,3 +185,18 @@ def assert_started(server: Server, case: Case, seen: Seen) -> None:
         polling = {row["cpu"] for row in workers if f"p{number}/0" in row["queues"]}
         is_named = f"[port p{number}] device: NIC {card_on(node)}" in seen["check"]["text"]
         assert polling and (polling <= near and not is_named if near else is_named), told
+
+
+def assert_released(case: Case, seen: Seen) -> None:
+    """The router has released both NICs of a case with `backup`, and has said so."""
+    told = json.dumps(seen, indent=1).replace("\\n", "\n")
+    assert "error" not in seen and seen["status"] == 0, told
+    assert seen["unbound"] and seen["forwards_afterwards"], told
+    assert case.vanishes or seen["removed"], told
+    texts = {row["code"]: row["text"] for row in seen["findings"]}
+    assert "the kernel took it back" in texts["bond_member_down"], told
+    assert ("see dmesg" if case.vanishes else "the kernel took it back") in texts["port_down"], told
+    assert "the device was released" in seen["log"], told
+    assert re.search("mbufs out 0|device that is gone: exiting without it", seen["log"]), told
+    assert not re.search("port p.*(restarting|resetting|retrying|the switch)", seen["log"]), told
+    print(f"unbind: {seen['unbind_seconds']:.2f} s, stop: {seen['stop_seconds']:.2f} s")

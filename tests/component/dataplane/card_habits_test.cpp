@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "dataplane/stages/receive.h"
+#include "dataplane/vlans/stripped_tags.h"
 #include "tests/component/dataplane/port_bench.h"
 #include "tests/support/stand_in_card.h"
 
@@ -45,6 +46,11 @@ class CardHabits : public PortTest {
     [[nodiscard]] support::StandInCard& card() const { return *support::stand_in(port_->ethdev()); }
 
     bool passes(const Mac& to, std::uint16_t vlan = 0, const Mac& from = kStranger) {
+        transmit(to, vlan, from);
+        return receive(*port_).size() == 1;
+    }
+
+    void transmit(const Mac& to, std::uint16_t vlan, const Mac& from) {
         rte_mbuf* frame = rte_pktmbuf_alloc(pool_.get());
         auto* const bytes = reinterpret_cast<std::uint8_t*>(rte_pktmbuf_append(frame, 64));
         std::fill_n(bytes, 64, 0);
@@ -54,7 +60,6 @@ class CardHabits : public PortTest {
         bytes[14] = static_cast<std::uint8_t>(vlan >> 8);
         bytes[15] = static_cast<std::uint8_t>(vlan);
         EXPECT_EQ(rte_eth_tx_burst(port_->ethdev(), 0, &frame, 1), 1);
-        return receive(*port_).size() == 1;
     }
 
     bool reset() {
@@ -119,6 +124,51 @@ TEST_P(FilterCardHabits, a_shared_address_gets_its_frames_and_the_masters_advert
             EXPECT_TRUE(passes(shared, 100)) << after_reset;
             EXPECT_TRUE(passes(kVrrpGroup, 100, shared)) << after_reset;
         }
+    }
+}
+
+TEST_F(CardHabits, a_stripped_tag_is_put_back_unless_it_is_the_vlan_of_the_host) {
+    // The VLAN id with which a worker sees a frame that was sent with this tag; 0: untagged.
+    const auto seen_as = [this](std::uint16_t tag) {
+        card().obey("strips-tags");
+        transmit(port_->mac(), tag, kStranger);
+        rte_mbuf* frame = nullptr;
+        if (receive_frames(port_->ethdev(), 0, &frame, 1) != 1) {
+            return -1;
+        }
+        const auto* const bytes = rte_pktmbuf_mtod(frame, const std::uint8_t*);
+        const int vlan = bytes[12] == 0x81 ? (bytes[14] & 0x0f) << 8 | bytes[15] : 0;
+        EXPECT_TRUE(std::ranges::equal(std::span(bytes + 6, 6), kStranger.bytes));
+        EXPECT_EQ(frame->pkt_len, tag != 0 && vlan == 0 ? 60U : 64U);
+        rte_pktmbuf_free(frame);
+        return vlan;
+    };
+    constexpr std::uint16_t kPriority5 = 0xa000;
+    ASSERT_EQ(open("igbvf", {.other_vlans = {100}}), "");
+    EXPECT_EQ(seen_as(100), 100);
+    EXPECT_EQ(seen_as(kPriority5 | 4'000), 4'000);
+    EXPECT_EQ(seen_as(kPriority5), 0);
+    EXPECT_EQ(seen_as(0), 0);
+    ASSERT_EQ(open("iavf"), "");
+    EXPECT_EQ(seen_as(100), 100);
+    ASSERT_EQ(open("igbvf"), "");
+    EXPECT_EQ(seen_as(100), 0);
+    ASSERT_TRUE(reset());
+    EXPECT_EQ(seen_as(100), 0);
+}
+
+TEST_F(CardHabits, a_stripped_tag_that_cannot_be_put_back_makes_the_frame_foreign) {
+    for (const bool has_two_tags : {false, true}) {
+        rte_mbuf* frame = rte_pktmbuf_alloc(pool_.get());
+        frame->data_off = has_two_tags ? frame->data_off : 0;
+        std::fill_n(rte_pktmbuf_append(frame, 64), 64, 0);
+        frame->ol_flags = has_two_tags ? kStrippedTagFlags : RTE_MBUF_F_RX_VLAN_STRIPPED;
+        frame->vlan_tci = 100;
+        frame->vlan_tci_outer = 200;
+        restore_stripped_tags({&frame, 1});
+        EXPECT_TRUE(std::ranges::equal(std::span(rte_pktmbuf_mtod(frame, std::uint8_t*) + 12, 4),
+                                       std::array{0x81, 0x00, 0x0f, 0xff}));
+        rte_pktmbuf_free(frame);
     }
 }
 

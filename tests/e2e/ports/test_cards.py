@@ -1,7 +1,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Routers on stand-in cards, which have the habits of real drivers; see
 tests/support/stand_in_card.h."""
+import socket
+
 import pytest
+from scapy.layers.l2 import ARP, Dot1Q, Ether
 
 from lab.bonded import BondedRouter
 from lab.cluster import exchange
@@ -104,6 +107,54 @@ def test_a_bond_of_cards_carries_its_vlans_after_a_failover(lab, card):
     wait_until(lambda: net.states()[1] == "active", what=lambda: str(net.states()))
     net.agent("blue")
     assert len(net.router.agents()) == 2
+
+
+@pytest.mark.parametrize("has_vlan_port", [False, True])
+def test_a_frame_whose_tag_was_stripped_never_reaches_the_untagged_port(lab, has_vlan_port):
+    space, host = quiet_namespace(lab, "r"), quiet_namespace(lab, "host")
+    link(space, "eth0", host, "eth0")
+    tagged = ("port tagged", {"parent": "eth0", "vlan": 100, "addresses": "10.8.0.1/24"})
+    router = lab.router("r", [port("eth0", "edge", ["10.7.0.1/24"]), *[tagged] * has_vlan_port],
+                        space, card="ena").start()
+    router.order_card("strips-tags")
+    router.order_card("lose 1")  # orders are obeyed in turn
+    await_port(router, "missed", 1)
+    with host.socket(socket.AF_PACKET, socket.SOCK_RAW) as wire:
+        for vlan, network in ((100, "10.8.0"), (200, "10.7.0")):
+            wire.sendto(bytes(
+                Ether(src="02:00:00:00:00:09", dst="ff:ff:ff:ff:ff:ff") / Dot1Q(vlan=vlan) /
+                ARP(hwsrc="02:00:00:00:00:09", psrc=f"{network}.9", pdst=f"{network}.1")),
+                ("eth0", 0))
+    wait_until(lambda: router.drops("wrong_vlan") == 2 - has_vlan_port, what="foreign VLANs drop")
+    assert [row["punted"] for row in router.ports().values()] == [0, 1][:1 + has_vlan_port]
+
+
+def test_a_nic_that_the_kernel_takes_back_stays_out_of_service(lab):
+    router, _ = router_with_agents(lab, "i40e")
+    router.order_card("unbind")
+    router.await_logged("the device was released")
+    found = {row["code"]: row["text"] for row in router.command("check")["findings"]}
+    assert "the kernel took it back" in found["port_down"]
+    assert "link" not in found["port_down"]
+    assert router.stop() == 0
+    assert router.log_text().count("the device was released") == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("mode", ["active-backup", "lacp"])
+def test_a_bond_forwards_while_the_kernel_takes_a_member_back(lab, mode):
+    net = BondedRouter(lab, mode)
+    net.router.card = "ice"
+    net.router.start()
+    net.await_states("active", "standby" if mode == "active-backup" else "active")
+    red, blue = net.agent("red"), net.agent("blue")
+    net.router.order_card("unbind")
+    net.router.await_logged("the device was released")
+    net.await_states("failed", "active")
+    red.reaches(blue.id)
+    found, = net.router.command("check")["findings"]
+    assert "the kernel took it back" in found["text"] and "switch" not in found["text"]
+    assert net.router.stop() == 0
 
 
 def test_a_card_that_recovers_is_down_meanwhile_and_is_not_reset(lab):
