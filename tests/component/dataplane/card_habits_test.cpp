@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "dataplane/stages/receive.h"
-#include "dataplane/vlans/stripped_tags.h"
+#include "dataplane/stages/stripped_tags.h"
 #include "tests/component/dataplane/port_bench.h"
 #include "tests/support/stand_in_card.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "dataplane/vlans/stripped_tags.h"
+#include "dataplane/stages/stripped_tags.h"
 
 #include <rte_ether.h>
 #include <rte_mbuf.h>
