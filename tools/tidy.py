@@ -132,6 +132,7 @@ READS_REAL_CLOCK = (
     "tests/history/stall_meter.py",  # a separate process without a laboratory
     "tests/runner/report.py",  # it times the steps of tools/test
     "tests/sim/simulator/test_clock.py",  # it mixes the clocks on purpose
+    "tests/vm/numa_guest.py",  # it runs in a virtual machine, without a laboratory
     "tools/lab/clock.py",
     "tools/lab/quickstart_lab.py",  # it measures real latencies for the user
     "tools/lab/quickstart_listen.py",  # the same

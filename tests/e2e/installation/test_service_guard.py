@@ -13,16 +13,17 @@ from lab.namespaces import link
 PORT, MANAGEMENT, SPARE = "0000:03:00.0", "0000:04:00.0", "0000:05:00.0"
 INTERFACES = {PORT: "eno2", MANAGEMENT: "eno1", SPARE: "eno3"}
 X520, CONNECTX_5 = ("0x8086", "0x10fb", "ixgbe"), ("0x15b3", "0x1017", "mlx5_core")
-# Prints each NIC instead of binding it, and each pause instead of sleeping.
+# Prints each NIC instead of binding it, and each pause instead of waiting.
 STEP = """
-import sys, time, service_steps
+import select, sys, time, service_steps
 clock = [0.0]
 time.monotonic = lambda: clock[0]
-def pause(_):
+def pause(readable, *_):
     clock[0] += 4
     print("pause", flush=True)
     sys.stdin.readline()
-time.sleep = pause
+    return wait(readable, [], [], 0)
+wait, select.select = select.select, pause
 service_steps.prepare_card = lambda card: print(card.name)
 try:
     service_steps.prepare_cards(sys.argv[1:])
