@@ -125,7 +125,7 @@ void StrayModule::answer(StrayHeartbeat& heartbeat, StrayVerdict verdict, std::u
 
 void StrayModule::send_probe(const routing::Endpoint& holder) {
     const dataplane::PortView& port = parts_.publisher.state().ports[holder.port];
-    parts_.neighbours.neighbours().ask_host(holder.port, holder.ip, holder.mac);
+    parts_.neighbours.neighbours().ask_host(holder.port, holder.ip, &holder.mac);
     if (const auto hop = dataplane::hop_to_agent(port, holder); hop && port.up) {
         parts_.io.originate(holder.port, routing::write_empty_datagram(*hop));
     }

@@ -320,7 +320,7 @@ void IdentityModule::send_reminders() {
 
 void IdentityModule::send_probe(const OwnershipOutput::Probe& probe) {
     const routing::Endpoint& holder = probe.holder;
-    parts_.neighbours.neighbours().ask_host(holder.port, holder.ip, holder.mac);
+    parts_.neighbours.neighbours().ask_host(holder.port, holder.ip, &holder.mac);
     if (!probe.text.empty()) {
         send_notice(probe.agent, holder, routing::ErrorCode::conflict, probe.text);
     }

@@ -68,7 +68,7 @@ bool GatewaysModule::poll(Phase /*phase*/, std::uint64_t /*now_ms*/) {
         }
     }
     for (const NeighbourKey& gateway : watch_.tick(watched)) {
-        parts_.neighbours.neighbours().ask_gateway(gateway);
+        parts_.neighbours.neighbours().ask_host(gateway.port, gateway.ip, nullptr);
     }
     update_silent(watched);
     return false;

@@ -182,10 +182,8 @@ class Neighbours {
                const routing::IpAddress& ip,
                const routing::Mac& mac,
                std::uint64_t now_ms);
-    // Asks a host on the link whether it is there. Adds no entry.
-    void ask_host(std::uint16_t port, const routing::IpAddress& ip, const routing::Mac& mac);
-    // The same for a gateway. The request is a broadcast or multicast, since its MAC may change.
-    void ask_gateway(const NeighbourKey& gateway);
+    // Asks a host on the link whether it is there. Adds no entry. Null: by broadcast or multicast.
+    void ask_host(std::uint16_t port, const routing::IpAddress& ip, const routing::Mac* mac);
     void set_port_up(std::uint16_t port, bool up, std::uint64_t now_ms);
     // Applies new addresses, gateway or MAC of a port after a reload or reconnect. All next hops
     // are resolved again.

@@ -110,18 +110,10 @@ void Neighbours::request(Place at, bool unicast) {
     ++counters_.requests;
 }
 
-void Neighbours::ask_host(std::uint16_t port, const routing::IpAddress& ip, const Mac& mac) {
+void Neighbours::ask_host(std::uint16_t port, const routing::IpAddress& ip, const Mac* mac) {
     if (const auto source = ports_[port].settings.source_for(ip);
-        source && ports_[port].up && ports_[port].settings.is_on_link(ip)) {
-        send(port, make_request(ports_[port].side_of(*source), *source, ip, &mac));
-        ++counters_.requests;
-    }
-}
-
-void Neighbours::ask_gateway(const NeighbourKey& gateway) {
-    const Port& port = ports_[gateway.port];
-    if (const auto source = port.settings.source_for(gateway.ip); source && port.up) {
-        send(gateway.port, make_request(port.side_of(*source), *source, gateway.ip, nullptr));
+        source && ports_[port].up && (mac == nullptr || ports_[port].settings.is_on_link(ip))) {
+        send(port, make_request(ports_[port].side_of(*source), *source, ip, mac));
         ++counters_.requests;
     }
 }
