@@ -27,6 +27,7 @@ class BurstScans {
         : set_(set),
           direction_(direction),
           scanner_(set.scanner(burst.worker)),
+          messages_(burst.message),
           scanned_(burst.scanned[static_cast<std::size_t>(direction)]),
           results_(burst.scan[static_cast<std::size_t>(direction)]) {}
 
@@ -59,6 +60,45 @@ class BurstScans {
         return matched == 0 ? ScanVerdict::clean : ScanVerdict::counted;
     }
 
+    // Scans these messages together (routing/policy/joined_texts.h), and returns those whose
+    // verdict() is then known to be clean. `port_of` takes a lane.
+    template <typename PortOf>
+    [[nodiscard]] LaneMask find_clean(LaneMask lanes, const PortOf& port_of) noexcept {
+        routing::PolicyMask all = 0;
+        for (const unsigned lane : lanes) {
+            all |= set_.at(direction_, port_of(lane));
+        }
+        routing::JoinedTexts* texts = all != 0 && lanes.count() > 1 && scanner_.may_join_burst()
+                                          ? scanner_.join(all)
+                                          : nullptr;
+        LaneMask clean;
+        LaneMask joined;
+        routing::PolicyMask among = 0;
+        for (const unsigned lane : texts != nullptr ? lanes : LaneMask()) {
+            const auto& message = *reinterpret_cast<const routing::WireHeader*>(messages_[lane]);
+            const routing::PolicyMask own =
+                set_.about_message(set_.at(direction_, port_of(lane)), message);
+            if (own != 0 && routing::join_payload(*texts, message)) {
+                among |= own;
+                joined.set(lane);
+            }
+            if (texts->is_full() || lanes.bits() >> lane == 1) {
+                if (!scanner_.are_joined_texts_clean(among)) [[unlikely]] {
+                    scanner_.pause_joining();
+                    break;
+                }
+                for (const unsigned each : joined - clean) {
+                    results_[each].set_clean(among);
+                }
+                clean = joined;
+                among = 0;
+                texts = scanner_.join(all);
+            }
+        }
+        scanned_ |= clean;
+        return clean;
+    }
+
     // Counts the rule matches of a message whose verdict() is ScanVerdict::counted. Call it only if
     // the policy stage, which also counts them, will not see that message.
     void count(unsigned lane, std::uint16_t port, const routing::WireHeader& message) noexcept {
@@ -79,6 +119,7 @@ class BurstScans {
     const routing::PolicySet& set_;
     routing::PolicyDirection direction_;
     routing::RuleScanner& scanner_;
+    const decltype(Burst::message)& messages_;
     LaneMask& scanned_;
     std::array<routing::ScanResult, kBurstMax>& results_;
 };

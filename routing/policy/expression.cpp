@@ -337,6 +337,20 @@ bool may_have_assertion(std::string_view text) noexcept {
     return false;
 }
 
+// Hyperscan refuses an anchor that follows or precedes a character ("Embedded start anchors not
+// supported", ComponentBoundary.cpp). So its own parser answers, whatever is quoted or escaped.
+// The class satisfies a `\b` or `\B` beside it.
+bool may_have_anchor(const Expression& expression) {
+    const std::string embedded = "[x ](?:" + expression.text + ")[x ]";
+    hs_expr_info_t* raw_info = nullptr;
+    hs_compile_error_t* raw_error = nullptr;
+    const hs_error_t result = hs_expression_info(
+        embedded.c_str(), hyperscan_flags(expression.flags), &raw_info, &raw_error);
+    const std::unique_ptr<hs_expr_info_t, FreeWidths> info(raw_info);
+    const HyperscanCompileError error(raw_error);
+    return result != HS_SUCCESS;
+}
+
 EndDependence end_dependence_of(std::string_view text) noexcept {
     EndDependence dependence = EndDependence::none;
     for (std::size_t at = 0; at < text.size(); ++at) {

@@ -58,6 +58,9 @@ inline constexpr std::size_t kPropertyPositions = 64;
 // outside them. True may be wrong, as for a `$` in a class.
 [[nodiscard]] bool may_have_assertion(std::string_view text) noexcept;
 
+// False only if Hyperscan finds none of `^`, `$`, `\A`, `\z` and `\Z` in the expression.
+[[nodiscard]] bool may_have_anchor(const Expression& expression);
+
 // How a match may depend on where the text ends, in rising order. A match of other expressions
 // remains one if bytes are appended to the text.
 enum class EndDependence : std::uint8_t {

@@ -60,6 +60,11 @@ PolicyMask search_first_records(RuleScanner& scanner,
     return may_be_filler ? matched : matched | scanner.search_fragment(among, rest, rule_kind::all);
 }
 
+bool are_records_clean(RuleScanner& scanner, PolicyMask among, RuleScanner::Bytes batch) noexcept {
+    JoinedTexts* const texts = scanner.join(among);
+    return texts != nullptr && texts->add_records(batch) && scanner.are_joined_texts_clean(among);
+}
+
 }  // namespace
 
 PolicyMask search_payload(RuleScanner& scanner,
@@ -85,6 +90,18 @@ PolicyMask search_payload(RuleScanner& scanner,
         }
     }
     return 0;
+}
+
+bool join_payload(JoinedTexts& texts, const WireHeader& header) noexcept {
+    const RuleScanner::Bytes payload(
+        reinterpret_cast<const std::uint8_t*>(&header) + header.header_bytes(),
+        header.payload_length);
+    const unsigned form = header.flags & (flag::fragment | flag::packed | flag::headers);
+    if (form == 0) [[likely]] {
+        return texts.add(payload);
+    }
+    return form == flag::packed && (header.flags & (flag::report | flag::probe)) == 0 &&
+           texts.add_records(payload);
 }
 
 PayloadForm payload_form(const WireHeader& header, RuleScanner::Bytes payload) noexcept {
@@ -115,9 +132,7 @@ void scan_payload(RuleScanner& scanner,
             kinds |= group.kinds;
         }
     }
-    result.covered = covered;
-    result.matched = result.rule_count = 0;
-    result.is_complete = true;
+    result.set_clean(covered);
     scanner.begin();
     // Text rules scan an ACK or a probe like any other message.
     const unsigned structured =
@@ -132,7 +147,7 @@ void scan_payload(RuleScanner& scanner,
         static_cast<void>(search_payload(scanner, {}, among, header.flags, payload));
     } else if (form == PayloadForm::library) {
         scanner.search(among, payload, rule_kind::text);
-    } else if (form == PayloadForm::records) {
+    } else if (form == PayloadForm::records && !are_records_clean(scanner, covered, payload)) {
         for (PackReader pack(payload); pack.next(); scanner.begin()) {
             scanner.search(among, pack.is_filler() ? RuleScanner::Bytes() : pack.data());
             scanner.save(result);

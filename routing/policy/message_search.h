@@ -40,6 +40,10 @@ void scan_payload(RuleScanner& scanner,
                   RuleScanner::Bytes payload,
                   ScanResult& result) noexcept;
 
+// Adds what scan_payload() would scan of a message, whose payload follows its header. False: its
+// form needs single scans.
+[[nodiscard]] bool join_payload(JoinedTexts& texts, const WireHeader& header) noexcept;
+
 // Counts the matches of the policies of `among`. Returns the first rule that it counts, or kNoRule.
 std::uint16_t count_matches(RuleScanner& scanner,
                             PolicyMask among,

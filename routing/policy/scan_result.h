@@ -23,6 +23,13 @@ struct alignas(64) ScanResult {
         return is_complete && (among & ~covered) == 0;
     }
 
+    // Nothing of these policies has matched.
+    void set_clean(PolicyMask among) noexcept {
+        covered = among;
+        matched = rule_count = 0;
+        is_complete = true;
+    }
+
     [[nodiscard]] std::span<const std::uint16_t> matching_rules() const noexcept {
         return std::span(rules).first(rule_count);
     }
