@@ -89,8 +89,8 @@ MemoryEstimate estimate_memory(const MemoryDemand& demand) noexcept {
     const std::uint64_t offers = std::uint64_t{agents} * demand.shape.capabilities;
     const std::uint64_t sets =
         std::clamp<std::uint64_t>(demand.names, 1, std::max<std::uint64_t>(offers, 1));
-    const auto taken = [](std::uint64_t members) {
-        return estimate_providers_allocated(members, 0);
+    const auto taken = [&demand](std::uint64_t members) {
+        return estimate_providers_allocated(members, 0, demand.tenants);
     };
     estimate.providers =
         (sets - offers % sets) * taken(offers / sets) + offers % sets * taken(offers / sets + 1);

@@ -26,6 +26,7 @@ struct MemoryDemand {
     std::uint32_t names = 0;          // different capability names
     bool table = true;                // with a full RouteTable, as FibOptions::table
     std::uint32_t cache_lines = 0;    // without it: of the partial table
+    std::uint32_t tenants = 1;        // that may share a name
     AgentShape shape = {};
 };
 

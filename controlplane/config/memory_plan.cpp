@@ -19,6 +19,7 @@
 #include "dataplane/stages/name_check.h"
 #include "gossip/claims/claim_store.h"
 #include "gossip/claims/keyspace.h"
+#include "routing/access/access_table.h"
 #include "routing/access/ways_back.h"
 #include "routing/base/shared_table.h"
 #include "routing/capability/flow_cache.h"
@@ -188,7 +189,8 @@ void add_tables(const Config& config, MemoryPlan& plan) {
          .static_routes = static_cast<std::uint32_t>(config.routes.size()),
          .names = fib_capacity(config) - config.agents.agents_max,
          .table = config.lookup.table,
-         .cache_lines = plan.cache_lines});
+         .cache_lines = plan.cache_lines,
+         .tenants = static_cast<std::uint32_t>(config.tenants.size() + 1)});
     plan.fib = estimate.fib_bytes();
     plan.rekey = estimate.rekey;
     plan.route_caches = estimate.caches;
@@ -201,6 +203,7 @@ void add_tables(const Config& config, MemoryPlan& plan) {
     plan.names_said = config.dataplane.workers * dataplane::NameCheck::memory_bytes();
     plan.heap = estimate.heap_bytes() + plan.claims + plan.capability_lists + plan.conversations +
                 plan.negative_caches + plan.names_said;
+    plan.heap += config.tenants.empty() ? 0 : sizeof(routing::AccessTable);
     // The default table takes memory only as it fills, and does not prevent a start.
     if (config.agents.reply_permissions_max != 0) {
         plan.heap += routing::WaysBack::bytes_for(config.agents.reply_permissions_max);

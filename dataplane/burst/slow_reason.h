@@ -41,7 +41,7 @@ inline constexpr routing::Term kSlowReasons[] = {
      "on a port with rate limits and source_check = off."},
     {"destination",
      "Frames to an agent that is unknown, stopped or has moved, or whose next hop is not resolved. "
-     "A worker's first frame with a capability's name."},
+     "Frames whose capability name does not match their capability id."},
     {"multicast", "Pub/sub messages."},
     {"policy",
      "Messages that a content policy drops, mirrors or redirects. Fragments on a port that has a "

@@ -21,16 +21,6 @@ NameCheck::Place NameCheck::place_of(const routing::AgentId& id) const noexcept 
     return {hash % kSets, static_cast<std::uint16_t>(hash >> 48)};
 }
 
-// A free line of the set; if there is none, its lines are replaced in turn.
-std::size_t NameCheck::victim(std::size_t set) noexcept {
-    for (std::size_t way = 0; way < kWays; ++way) {
-        if (lines_[set * kWays + way].bytes == 0) {
-            return way;
-        }
-    }
-    return tags_[set].next++ % kWays;
-}
-
 void NameCheck::prefetch(const routing::AgentId& id) const noexcept {
     const auto [set, tag] = place_of(id);
     std::size_t found = 0;
@@ -65,11 +55,11 @@ bool NameCheck::holds(const routing::AgentId& id, std::span<const std::uint8_t> 
     }
     ++hashed_;
     const std::string_view text(reinterpret_cast<const char*>(name.data()), name.size());
-    if (!routing::is_capability_name(text) || routing::capability_id(text) != id) {
+    if (!routing::is_capability_name(text) || routing::capability_id(text, sha1_) != id) {
         return false;
     }
     const auto [set, tag] = place_of(id);
-    const std::size_t way = victim(set);
+    const std::size_t way = tags_[set].next++ % kWays;
     Line& line = lines_[set * kWays + way];
     tags_[set].of[way] = tag;
     line.id = id;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // NameCheck: verifies that the capability name in a frame belongs to the capability id.
 //
-// The id is the SHA-1 of the name, which takes half a microsecond to compute. So names that were
+// The id is the SHA-1 of the name, which takes about 100 ns to compute. So names that were
 // correct are cached. The cache compares whole names, not hashes, so that no other name passes.
 // Owned by one lcore; allocates in the constructor only.
 #pragma once
@@ -37,11 +37,7 @@ class NameCheck {
     [[nodiscard]] bool holds(const routing::AgentId& id,
                              std::span<const std::uint8_t> name) noexcept;
 
-    // The same for names in the cache; false for all others.
-    [[nodiscard]] bool knows(const routing::AgentId& id,
-                             std::span<const std::uint8_t> name) const noexcept;
-
-    // Prefetches what these two read.
+    // Prefetches what holds() reads.
     void prefetch(const routing::AgentId& id) const noexcept;
 
     // How many names were not cached and had to be hashed.
@@ -68,11 +64,13 @@ class NameCheck {
         std::uint16_t tag = 0;
     };
 
+    [[nodiscard]] bool knows(const routing::AgentId& id,
+                             std::span<const std::uint8_t> name) const noexcept;
     [[nodiscard]] Place place_of(const routing::AgentId& id) const noexcept;
-    [[nodiscard]] std::size_t victim(std::size_t set) noexcept;
 
     std::unique_ptr<Line[]> lines_;  // the kWays lines of a set are contiguous
     std::unique_ptr<Tags[]> tags_;   // by set
+    routing::Sha1 sha1_;
     std::uint64_t seed_;
     std::uint64_t hashed_ = 0;
 };

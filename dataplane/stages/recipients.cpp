@@ -9,6 +9,7 @@
 #include "dataplane/stages/capability.h"
 #include "dataplane/stages/recipient_mark.h"
 #include "dataplane/stages/segments.h"
+#include "routing/access/access_table.h"
 
 namespace posthaste::dataplane {
 
@@ -59,6 +60,46 @@ routing::ProviderList local_rows_of(const ProviderSet* set) noexcept {
 
 }  // namespace
 
+// The index pays off if at least half of the set's tenants refuse the publisher.
+bool Recipients::is_narrowed(const ProviderSet* set,
+                             const Burst& burst,
+                             unsigned lane,
+                             const ForwardingState& forwarding) noexcept {
+    if (set == nullptr || set->by_tenant() == nullptr || set->local().size() > kCandidatesMax) {
+        return false;
+    }
+    const routing::TenantBits& present = set->by_tenant()->tenants();
+    return 2 * present.without(forwarding.access->takers(burst.access[lane].from)).count() >=
+           present.count();
+}
+
+std::span<const Provider* const> Recipients::accepting(const ProviderSet& set,
+                                                       const Burst& burst,
+                                                       unsigned lane,
+                                                       const ForwardingState& forwarding) noexcept {
+    const routing::AccessTable& access = *forwarding.access;
+    const routing::TenantIndex from = burst.access[lane].from;
+    std::uint64_t refused = 0;
+    set.count_other_local(access.takers(from), [&](routing::TenantSlot slot, std::uint64_t count) {
+        access.counts().add_refused_to(access.index_of(slot), count, burst.worker);
+        refused += count;
+    });
+    access.counts().add_refused_from(from, refused, burst.worker);
+    auto end = rows_->begin();
+    set.for_tenants(access.takers(from), [&end](const Provider& row) {
+        if (row.local() && row.state == routing::AgentState::running) {
+            *end++ = &row;
+        }
+    });
+    const auto is_before = [](const Provider* a, const Provider* b) {
+        return is_listed_before(*a, *b);
+    };
+    if (!std::is_sorted(rows_->begin(), end, is_before)) {
+        std::sort(rows_->begin(), end, is_before);
+    }
+    return {rows_->begin(), end};
+}
+
 bool Recipients::add_local(const Burst& burst,
                            unsigned lane,
                            const Listeners& listeners,
@@ -71,24 +112,34 @@ bool Recipients::add_local(const Burst& burst,
     if (is_crowded) [[unlikely]] {
         of_tenant_.fill(0);
     }
+    const auto add = [&](const ProviderSet* set, const Provider& row) {
+        if (is_crowded && (of_tenant_[row.tenant % kShares] > most || count_ == kCandidatesMax)) {
+            return;
+        }
+        const FibEntry* const entry = route_of(row, tables.fib, burst.now_ms);
+        if (entry == nullptr || row.agent == sender || listeners.repeats(set, row) ||
+            (burst.judged.has(lane) && !may_get_copy(burst, lane, *entry, tables.forwarding))) {
+            return;
+        }
+        (*routes_)[count_++] = entry;
+        if (is_crowded) [[unlikely]] {
+            ++of_tenant_[entry->tenant % kShares];
+        }
+    };
     bool has_read_all = true;
     for (const ProviderSet* const set : listeners.sets()) {
         const routing::ProviderList rows = local_rows_of(set);
         has_read_all = has_read_all && rows.size() <= kRowsMax;
+        // The second set may repeat agents of the first, whose refusals must count once.
+        if (burst.judged.has(lane) && is_narrowed(set, burst, lane, tables.forwarding) &&
+            (set == listeners.providers || listeners.providers == nullptr)) [[unlikely]] {
+            for (const Provider* const row : accepting(*set, burst, lane, tables.forwarding)) {
+                add(set, *row);
+            }
+            continue;
+        }
         for (const Provider& row : rows.part(0, kRowsMax)) {
-            if (is_crowded &&
-                (of_tenant_[row.tenant % kShares] > most || count_ == kCandidatesMax)) {
-                continue;
-            }
-            const FibEntry* const entry = route_of(row, tables.fib, burst.now_ms);
-            if (entry == nullptr || row.agent == sender || listeners.repeats(set, row) ||
-                (burst.judged.has(lane) && !may_get_copy(burst, lane, *entry, tables.forwarding))) {
-                continue;
-            }
-            (*routes_)[count_++] = entry;
-            if (is_crowded) [[unlikely]] {
-                ++of_tenant_[entry->tenant % kShares];
-            }
+            add(set, row);
         }
     }
     if (count_ > most) [[unlikely]] {

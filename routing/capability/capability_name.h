@@ -15,6 +15,7 @@
 #include <string_view>
 
 #include "routing/base/agent_id.h"
+#include "routing/capability/sha1.h"
 
 namespace posthaste::routing {
 
@@ -22,9 +23,10 @@ inline constexpr std::size_t kCapabilityNameMax = 100;  // bytes
 
 [[nodiscard]] bool is_capability_name(std::string_view name) noexcept;
 
-// UUIDv5 of the name in Posthaste's namespace. Does not check the name. Takes about 0.5 µs;
-// allocates nothing.
+// UUIDv5 of the name in Posthaste's namespace. Does not check the name. The first call of a
+// thread allocates, so lcores pass their own Sha1.
 [[nodiscard]] AgentId capability_id(std::string_view name) noexcept;
+[[nodiscard]] AgentId capability_id(std::string_view name, Sha1& sha1) noexcept;
 
 // Whether this can be the id of a capability: UUID version 5, variant 10.
 [[nodiscard]] inline bool is_capability_id(const AgentId& id) noexcept {

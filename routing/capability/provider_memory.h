@@ -7,12 +7,14 @@ namespace posthaste::routing {
 
 // Estimated memory of a ProviderSet with so many running providers, local (`here`) and remote
 // (`elsewhere`). If there are both, local ones are in two rings. 544 bytes for one provider, 74 to
-// 82 each for many.
+// 82 each for many, and up to 4 more if they belong to several `tenants`.
 [[nodiscard]] std::uint64_t estimate_providers(std::uint64_t here,
-                                               std::uint64_t elsewhere) noexcept;
+                                               std::uint64_t elsewhere,
+                                               std::uint64_t tenants = 1) noexcept;
 
 // The same with the allocator's rounding.
 [[nodiscard]] std::uint64_t estimate_providers_allocated(std::uint64_t here,
-                                                         std::uint64_t elsewhere) noexcept;
+                                                         std::uint64_t elsewhere,
+                                                         std::uint64_t tenants = 1) noexcept;
 
 }  // namespace posthaste::routing

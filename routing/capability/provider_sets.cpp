@@ -12,7 +12,9 @@ namespace {
 
 std::uint64_t planned_bytes_of(const ProviderSet& set) noexcept {
     const std::size_t here = set.local().size();
-    return estimate_providers(here, set.providers().size() - here);
+    return estimate_providers(here,
+                              set.providers().size() - here,
+                              set.by_tenant() != nullptr ? set.by_tenant()->tenants().count() : 1);
 }
 
 }  // namespace

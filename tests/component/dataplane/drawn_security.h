@@ -21,13 +21,16 @@ class DrawnSecurity {
           limits_(limits_for(
               router, {20'000, 0}, {{0, 9'000'000, 30'000}, {10'000, 0, 30'000}, {10'000}})) {
         for (unsigned directions = 1; directions < 4; ++directions) {
-            policies_.push_back(compile(directions));
+            policies_.push_back(compile(directions, false));
+            policies_.push_back(compile(directions, true));
         }
     }
 
     // `directions` has bit 0 for ingress, and bit 1 for egress. Null: none.
-    [[nodiscard]] std::shared_ptr<const routing::PolicySet> policies(unsigned directions) const {
-        return directions == 0 ? nullptr : policies_.at(directions - 1);
+    [[nodiscard]] std::shared_ptr<const routing::PolicySet> policies(unsigned directions,
+                                                                     bool is_joinable) const {
+        return directions == 0 ? nullptr
+                               : policies_.at(2 * (directions - 1) + (is_joinable ? 1 : 0));
     }
 
     // The fast path charges its frames first. So a sender's bucket is either full or deep in debt,
@@ -67,7 +70,9 @@ class DrawnSecurity {
     }
 
   private:
-    static std::shared_ptr<const routing::PolicySet> compile(unsigned directions) {
+    // Joinable rules have no anchors, and match so rarely that most bursts are clean.
+    static std::shared_ptr<const routing::PolicySet> compile(unsigned directions,
+                                                             bool is_joinable) {
         using routing::PolicyAction;
         using routing::PolicyDirection;
         std::vector<routing::Policy> all;
@@ -84,6 +89,13 @@ class DrawnSecurity {
                 return policy;
             };
             if ((directions >> static_cast<unsigned>(direction) & 1) == 0) {
+                continue;
+            }
+            if (is_joinable) {
+                add(PolicyAction::drop, {R"(xx\xff\xfe\xfe)"}).ports = {kEdge, kTagged};
+                add(PolicyAction::count, {R"(\bx\xfe\xfe\xfe\xfe)", R"(\xfd\xfd\xfd\xfd\xfdx\b)"});
+                routing::Policy& scoped = add(PolicyAction::drop, {R"(x\xfc\xfd\xfe)"});
+                scoped.capability = routing::capability_id(scoped.capability_name = "shared");
                 continue;
             }
             add(PolicyAction::drop, {R"(xx\xff)"}).ports = {kEdge, kTagged};

@@ -29,9 +29,13 @@ namespace posthaste::test {
 
 namespace {
 
+enum class Mix : std::uint8_t { plain, secured, crowded };
+
 // Requests, replies and ACKs in equal parts and in random order, as in `tools/bench forward`.
 // Each request begins a conversation. The worker verifies and updates all checksums in software.
 // A secured mix has tenants, tags and JSON payloads, as in the benchmark's variant `secured`.
+// In a crowded one, isolated tenants share more names than a worker caches, requests carry their
+// name, and replies are batches under a policy.
 class RequestMix {
   public:
     static constexpr unsigned kSenders = 4'000;
@@ -39,23 +43,34 @@ class RequestMix {
     static constexpr unsigned kProviders = 100;  // of each capability
     static constexpr unsigned kReceivers = kCapabilities * kProviders;
     static constexpr unsigned kTenants = 16;
+    static constexpr unsigned kCrowdedNames = 10'000;
     static constexpr unsigned kRoundFrames = 48;  // each round has exactly equal parts
 
     // Adds the agents and capabilities to the router.
-    RequestMix(CapabilityRouter& router, bool is_secured) : is_secured_(is_secured) {
+    RequestMix(CapabilityRouter& router, Mix mix) : mix_(mix) {
         for (std::uint32_t number = 0; number < kSenders + kReceivers; ++number) {
             routing::FibEntry entry = edge_agent(number);
-            entry.tenant = static_cast<routing::TenantSlot>(is_secured ? 1 + number % kTenants : 0);
+            entry.tenant =
+                static_cast<routing::TenantSlot>(mix != Mix::plain ? 1 + number % kTenants : 0);
             CHECK(router.fib().set(entry, 0));
             router.fib().session_keys().set(router.fib().find(entry.agent)->agent_slot,
                                             session_of(entry.agent));
         }
         std::vector<std::uint32_t> providers(kProviders);
+        std::vector<std::uint32_t> sets;
         for (unsigned i = 0; i < kCapabilities; ++i) {
             const std::string name = "service/" + std::to_string(i);
             std::iota(providers.begin(), providers.end(), kSenders + i * kProviders);
-            router.provide(name, providers);
+            sets.push_back(router.provide(name, providers));
             requests_.push_back(to_capability(name));
+        }
+        if (mix == Mix::crowded) {
+            requests_.clear();
+            for (unsigned i = 0; i < kCrowdedNames; ++i) {
+                const std::string name = "shared/" + std::to_string(i);
+                router.lead(name, sets[i % kCapabilities]);
+                requests_.push_back(named(to_capability(name), name));
+            }
         }
         for (unsigned i = 0; i < kRoundFrames; ++i) {
             round_[i] = static_cast<Kind>(i % 3);
@@ -67,13 +82,17 @@ class RequestMix {
             std::ranges::shuffle(round_, random_);
         }
         FrameSpec spec = spec_of(round_[frames_++ % kRoundFrames]);
-        const routing::FibEntry sender = edge_agent(random_() % kSenders);
+        const std::uint32_t number = random_() % kSenders;
+        if (mix_ == Mix::crowded && spec.addressing_strategy == 0) {  // to the sender's own tenant
+            spec.destination = agent(kSenders + number);
+        }
+        const routing::FibEntry sender = edge_agent(number);
         spec.source = sender.agent;
         spec.source_mac = sender.endpoint.mac;
         spec.source_ip = sender.endpoint.ip;
         spec.source_port = sender.endpoint.udp_port;
         spec.conversation = random_();
-        if (is_secured_) {
+        if (mix_ == Mix::secured) {
             add_tag(spec);
         }
         return build(spec);
@@ -88,7 +107,7 @@ class RequestMix {
     FrameSpec spec_of(Kind kind) {
         FrameSpec spec;
         if (kind == Kind::request) {
-            spec = requests_[random_() % kCapabilities];
+            spec = requests_[random_() % requests_.size()];
         } else {
             spec.destination = agent(kSenders + random_() % kReceivers);
         }
@@ -99,7 +118,11 @@ class RequestMix {
             spec.flags = routing::flag::acknowledge | routing::flag::want_error;
             spec.performative = kind == Kind::request ? routing::kRequest : routing::kInform;
             spec.payload.resize(kPayloadBytes);
-            if (is_secured_) {
+            if (mix_ == Mix::crowded && kind == Kind::reply) {
+                const std::string& batch = tools::json_batches()[random_() % 64];
+                spec.flags |= routing::flag::packed;
+                spec.payload.assign(batch.begin(), batch.end());
+            } else if (mix_ == Mix::secured) {
                 const std::span texts = tools::json_payloads();
                 const std::string& text = texts[random_() % (texts.size() - 1)];  // fits with a tag
                 spec.payload.assign(text.begin(), text.end());
@@ -108,7 +131,7 @@ class RequestMix {
         return spec;
     }
 
-    bool is_secured_;
+    Mix mix_;
     std::mt19937_64 random_{1};
     std::vector<FrameSpec> requests_;  // by capability
     std::array<Kind, kRoundFrames> round_{};
@@ -118,13 +141,14 @@ class RequestMix {
 // An AVX2 worker that receives the mix in bursts of one size. Its queue is empty between bursts.
 class CountedWorker {
   public:
-    CountedWorker(unsigned burst, bool is_secured) : burst_(burst), mix_(router_, is_secured) {
+    CountedWorker(unsigned burst, Mix mix)
+        : burst_(burst), router_(options(mix)), mix_(router_, mix) {
         dataplane::ForwardingState state = small_world();
         for (std::uint16_t port = 0; port < kPortCount; ++port) {
             state.ports[port].up = port == kEdge;  // polls of idle ports would dilute the count
         }
-        if (is_secured) {
-            secure(state);
+        if (mix != Mix::plain) {
+            secure(state, mix);
         }
         router_.publish(state);
         warm_up();
@@ -151,24 +175,27 @@ class CountedWorker {
     static constexpr unsigned kWarmUpMs = 50;
     static constexpr unsigned kFramesPerMs = 100 * RequestMix::kRoundFrames;
 
-    static RingRouterOptions options() {
+    static RingRouterOptions options(Mix mix) {
         RingRouterOptions made;
         made.small_routes = false;
-        made.fib_capacity =
-            RequestMix::kSenders + RequestMix::kReceivers + RequestMix::kCapabilities;
+        made.fib_capacity = RequestMix::kSenders + RequestMix::kReceivers +
+                            RequestMix::kCapabilities +
+                            (mix == Mix::crowded ? RequestMix::kCrowdedNames : 0);
         made.worker.burst = dataplane::kBurstMax;
         made.worker.vector_lanes = 8;
         made.worker.only_avx2 = true;
         return made;
     }
 
-    void secure(dataplane::ForwardingState& state) {
-        state.ports[kEdge].source_check = dataplane::SourceCheck::tag;
+    void secure(dataplane::ForwardingState& state, Mix mix) {
         std::vector<routing::AccessRule> rules;
         routing::TenantSlots slots;
         for (unsigned i = 0; i < RequestMix::kTenants; ++i) {
-            rules.push_back({.tenant = "team" + std::to_string(i),
-                             .accept_from = {std::string(routing::kAllTenantsWord)}});
+            const std::string name = "team" + std::to_string(i);
+            rules.push_back(
+                {.tenant = name,
+                 .accept_from = {mix == Mix::crowded ? name
+                                                     : std::string(routing::kAllTenantsWord)}});
             static_cast<void>(slots.slot_of(routing::tenant_number(rules.back().tenant)));
         }
         state.access =
@@ -176,8 +203,12 @@ class CountedWorker {
                                                    slots,
                                                    routing::WaysBack::create(1U << 16, 1),
                                                    std::make_shared<routing::AccessCounts>());
-        const RateValues unreached{500'000, 0, 500'000, 1'000'000'000};
-        state.rate_limits = limits_for(router_, {}, std::vector(RequestMix::kTenants, unreached));
+        if (mix == Mix::secured) {
+            state.ports[kEdge].source_check = dataplane::SourceCheck::tag;
+            const RateValues unreached{500'000, 0, 500'000, 1'000'000'000};
+            state.rate_limits =
+                limits_for(router_, {}, std::vector(RequestMix::kTenants, unreached));
+        }
         state.policies = policy_at(kEdge, routing::PolicyDirection::in, R"((?i)password\s*[:=])");
     }
 
@@ -208,28 +239,31 @@ class CountedWorker {
 
     unsigned burst_;
     std::uint32_t now_ms_ = 0;
-    CapabilityRouter router_{options()};
+    CapabilityRouter router_;
     RequestMix mix_;
 };
 
 struct CountedBursts {
     unsigned size;
     unsigned rounds;  // few, because counting takes microseconds per instruction
-    bool is_secured = false;
+    Mix mix = Mix::plain;
 
     [[nodiscard]] std::string name() const {
-        return std::to_string(size) + (is_secured ? "-secured" : "");
+        return std::to_string(size) + (mix == Mix::secured   ? "-secured"
+                                       : mix == Mix::crowded ? "-crowded"
+                                                             : "");
     }
 };
 
-constexpr CountedBursts kCountedBursts[] = {{1, 1}, {8, 4}, {64, 8}, {48, 1, true}};
+constexpr CountedBursts kCountedBursts[] = {
+    {1, 1}, {8, 4}, {64, 8}, {48, 1, Mix::secured}, {48, 1, Mix::crowded}};
 constexpr double kInstructionTolerance = 0.03;
 constexpr std::string_view kHowToRecordInstructions =
     "record the new figures and commit tests/golden/instructions.txt:\n"
     "  POSTHASTE_WRITE_GOLDEN=1 meson test -C build-test --no-rebuild optimized-dataplane";
 
 double count_per_frame(const CountedBursts& bursts) {
-    return CountedWorker(bursts.size, bursts.is_secured)
+    return CountedWorker(bursts.size, bursts.mix)
         .instructions_per_frame(bursts.rounds * RequestMix::kRoundFrames);
 }
 
