@@ -6,7 +6,8 @@ requests`, it then runs the posthaste binary on pcap replay, memif and AF_XDP.
 One worker runs between two net_null ports (rig.h), alternating with baselines (slices.h, l3fwd.h,
 testpmd.h, plain_loops.h). Each slice follows 10 ms of untimed forwarding, which refills the caches.
 The generator's time is part of each row (generator.h). A lost frame fails the run. The methods for
-the router binary are in forward/: replay_bench.py, ports_bench.py and heartbeat_bench.py.
+the router binary are in forward/: replay_bench.py, ports_bench.py, memif_bench.py and
+heartbeat_bench.py.
 
 A slice's time is that of its median millisecond; for testpmd it is the mean. A ratio is the median
 over all rounds of slices, with a 95% confidence interval from six rounds on. The first row has its
@@ -19,7 +20,7 @@ l3fwd keeps that default, while the buffers of the router and of testpmd are con
 run compiles l3fwd and the reference into ~/.cache/posthaste.
 
 Each variant changes one thing, and is compared with the same traffic without it (variants.cpp):
-  cold         each frame waits behind 131,072 others, about 40 MB
+  cold         each frame is flushed from the CPU caches, which is not timed; also for l3fwd
   churn        about each millisecond, ten receivers move and one provider is replaced
   changes      the same with ten times the providers per capability
   zipf         senders, receivers and capabilities by Zipf's law; the busiest receivers provide
@@ -31,6 +32,7 @@ Each variant changes one thing, and is compared with the same traffic without it
                rule; also compared with l3fwd
   no_source_check  header-only messages to ids with `source_check = off`; also compared with l3fwd
                at the same frame size and number of destinations
+  providers_*, tenants_*, names_*, pubsub*  only requests or pub/sub, with at most 100,000 agents
 Changes of tables and admission to the route cache run on the worker's core, and are not timed.
 
 The request mix also runs on a modelled NIC, with Poisson arrivals, tail drop and checksum offload
@@ -48,7 +50,7 @@ benchmark sets their devices, addresses and queues, the roles of the first two, 
 `hugepages`. The agents are divided among the file's tenants, and send only what its access rules
 allow. A limit, tenant or policy that no frame would meet is refused. No control thread runs, so
 [agent], [cluster] and [store] have no effect. The router binary gets only [dataplane], [lookup] and
-[capabilities]. It always has two edge ports, IPv4 and pages of 4 KiB.
+[capabilities]. It always has two edge ports and IPv4, and pages of 4 KiB except for memif_l3fwd.
 """
 import argparse
 import dataclasses
@@ -65,6 +67,7 @@ from benchmark.common.options import command_parser, names_of
 from benchmark.forward import rival_builds
 from benchmark.forward.findings import Findings
 from benchmark.forward.heartbeat_bench import measure_heartbeats
+from benchmark.forward.memif_bench import measure_beside_l3fwd
 from benchmark.forward.ports_bench import KINDS, measure_ports
 from benchmark.forward.recording import record
 from benchmark.forward.replay_bench import ReplayOptions, measure_replay
@@ -72,7 +75,7 @@ from lab.laboratory import Laboratory
 from lab.namespaces import run
 from testing import earlier_release
 
-PORT_KINDS = ("pcap", *KINDS)
+PORT_KINDS = ("pcap", *KINDS, "memif_l3fwd")
 PROGRAM = "tools/benchmark/posthaste-bench"
 
 
@@ -107,6 +110,7 @@ def peek(words: list[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
     parser.add_argument("-h", "--help", action="store_true")
     parser.add_argument("--json", action="store_true")
+    parser.add_argument("--hugepages", action="store_true")
     parser.add_argument("--traffic")
     parser.add_argument("--variants", nargs="*")
     parser.add_argument("--l3fwd")
@@ -144,7 +148,8 @@ def builds_for_ports(own: argparse.Namespace) -> dict[str, pathlib.Path]:
     return builds
 
 
-def measure_program(bench: list[str], own: argparse.Namespace, testpmd: str) -> Findings:
+def measure_program(bench: list[str], own: argparse.Namespace,
+                    known: argparse.Namespace) -> Findings:
     builds = {"posthaste": own.build}
     if own.earlier:
         builds["earlier"] = pathlib.Path(own.earlier)
@@ -156,13 +161,20 @@ def measure_program(bench: list[str], own: argparse.Namespace, testpmd: str) -> 
         given = json.loads(run(*bench, "--record", lab.folder).stdout)
         others = sorted(os.sched_getaffinity(0) - {given["core"]})
         options = ReplayOptions(
-            builds=builds, testpmd=testpmd, ini=given["ini"], agents=given["agents"],
+            builds=builds, testpmd=known.testpmd, ini=given["ini"], agents=given["agents"],
             frames=given["replay_frames"], repeat=given["repeat"], seconds=given["seconds"],
             core=given["core"], other_core=others[0] if others else given["core"],
             earlier_name=own.earlier or earlier_release.RELEASE[:7])
         if kinds := [kind for kind in own.ports if kind in KINDS]:
             measure_ports(lab.folder, dataclasses.replace(options, builds=builds_for_ports(own)),
                           kinds, findings)
+        if "memif_l3fwd" in own.ports:
+            l3fwd = rival_builds.l3fwd() if known.hugepages and known.l3fwd != "off" else None
+            if l3fwd is not None and others:
+                measure_beside_l3fwd(lab.folder, options, l3fwd, findings)
+            else:
+                findings.notes.append("memif_l3fwd is skipped: it needs --hugepages, l3fwd and "
+                                      "two CPUs")
         if "pcap" in own.ports:
             measure_replay(lab, options, findings)
     if "earlier" in builds and os.geteuid() != 0:
@@ -197,7 +209,7 @@ def main() -> int:
         done = subprocess.run(bench, stdout=subprocess.PIPE if known.json else None, check=False)
         if done.returncode != 0:
             return done.returncode
-        findings = measure_program(bench, own, known.testpmd)
+        findings = measure_program(bench, own, known)
     except (RuntimeError, OSError, AssertionError, earlier_release.MissingCommit,
             earlier_release.BuildFailure) as error:
         print(f"forward: {error}", file=sys.stderr)

@@ -50,13 +50,14 @@ def test_variants_and_real_ports_are_compared_with_a_reference(build, port):
 def test_l3fwd_is_compiled_and_routes_every_flow(build):
     """The benchmark itself fails if l3fwd has no route for a frame."""
     done = forward(build, "--traffic", "requests", "--json", "--no-replay", "--testpmd", "off",
-                   "--variants", "no_source_check", "--nic-model", "off", "--sizes", "100",
+                   "--variants", "no_source_check,cold", "--nic-model", "off", "--sizes", "100",
                    "--checksums", "nic")
     assert done.returncode == 0, done.stderr
     report = json.loads(done.stdout)
     assert {"l3fwd_exact", "l3fwd_fib"} <= set(report["rows"]), report["notes"]
     assert report["ratios"]["rate_to_l3fwd_exact"]["goal"] == 1
     assert report["ratios"]["no_source_check_to_l3fwd"]["value"] > 0
+    assert report["ratios"]["cold_to_l3fwd"]["goal"] == 0.97
     ns = {key: row["ns_per_frame"] for key, row in report["rows"].items()}
     assert "software_checksums" in ns
     assert report["ratios"]["size_100_to_l3fwd_exact"]["value"] == pytest.approx(

@@ -14,16 +14,21 @@ from benchmark.report.results import ReportError, Results, this_machine
 from e2e.benchmarks.commands import command
 from lab.laboratory import ROOT
 
-FORWARDING_STEPS = ["forward", *(f"launch-{number}" for number in range(1, 6)), "security"]
+FORWARDING_STEPS = ["memif", "forward", *(f"launch-{number}" for number in range(1, 6)),
+                    "security", "sweep"]
 
 
 def forward_sample(given, slowdown=1.0):
     """`slowdown`: of l3fwd in this launch."""
-    times = {forward_tables.MIX: 100, "l3fwd_exact": 80}
+    times = {forward_tables.MIX: 100, "l3fwd_exact": 80, "memif_huge_posthaste": 200,
+             "memif_huge_l3fwd": 100}
     sizes = list(map(int, given["sizes"].split(","))) if "sizes" in given else []
     for size in sizes:
         times |= {f"size_{size}": 100, f"size_{size}_l3fwd_exact": 80}
-    ratios = {"rate_to_l3fwd_exact": (80 * slowdown, 100), "secured_to_l3fwd": (80, 800),
+    ratios = {"rate_to_l3fwd_exact": (80 * slowdown, 100), "secured_rate": (100, 800),
+              "cold_10000_to_l3fwd": (50, 100), "memif_to_l3fwd": (100, 200),
+              **{f"{key}_rate": (100, 125) for key in forward_tables.SWEEP},
+              "keywords_rate": (100, 500),
               "no_source_check_to_l3fwd": (80 * slowdown, 50),
               **{f"{key}_rate": (100, 400) for key in forward_tables.SECURITY_FEATURES}}
     loads = [{"offered_mframes_per_s": load, "median_us": load / 2, "p99_us": load * 3,
@@ -100,9 +105,11 @@ def test_only_the_marked_blocks_of_the_real_pages_change(bench):
         if page == pages.SECURITY:
             assert "| Tags | JSON | 0.25× (0.20–0.31) |" in text
             continue
-        assert "balancing | 10.0 Mpps | 10.0–12.5 Mpps | 0.80–1.00× | tie | 6.1–6.6 Mpps |" in text
-        assert "messages | 20.0 Mpps | 10.0–12.5 Mpps | 1.60–2.00× | Posthaste |" in text
-        assert "bytes | 1.25 Mpps | 12.5 Mpps | 0.10× | l3fwd | 1.2 Mpps |" in text
+        assert "mix | CPU cache | 10.0 Mpps | 10.0–12.5 Mpps | 0.80–1.00× | tie |" in text
+        assert "CPU cache | 20.0 Mpps | 10.0–12.5 Mpps | 1.60–2.00× | Posthaste |" in text
+        assert "10,000 agents | memory | 10.0 Mpps | 20.0 Mpps | 0.50× | l3fwd |" in text
+        assert "memif ports | 4.98–5.03 Mpps | 9.90–10.1 Mpps | 0.40–0.62× | l3fwd |" in text
+        assert re.search(r"1.25 Mpps \| +\| 0.12× of the request mix", text)
         assert "| Zero-loss" not in text and "| p99 wait" not in text
         assert re.search(r"16 callers, p99 \| 4.00 ms .* 0.25× \| JetStream \|", text)
         assert "1,000 requests/s | 100 µs | 200 µs | 2.00× | Posthaste |" in text
@@ -118,6 +125,13 @@ def test_every_row_is_published_with_defeats_and_losses(bench):
     assert "(90.0–110) | 115 µs (105–125) | 200 µs (190–210) | tie |" in blocks["latency"]
     assert "copies delivered | 1.00 M/s (1.00–1.00); 3 lost |" in blocks["throughput"]
     assert "| 9.00 Mpps | 4.50 µs | 27.0 µs | 9.0 frames | 0.002% |" in blocks["load"]
+
+
+def test_the_table_of_cliffs_has_what_takes_over_three_times_as_long(bench):
+    rows, others = bench.blocks()["cliffs"].split("\n\n")
+    assert rows.splitlines()[2:] == [
+        "| JSON under 10,000 keywords | no policy | 500 ns | 5.00× (4.00–6.25) |"]
+    assert "32 ports (1.25×)" in others and "keywords" not in others
 
 
 def test_a_forwarding_run_keeps_the_results_of_messages(bench):
@@ -159,7 +173,7 @@ def test_a_run_resumes_and_repeats_only_outdated_steps(bench, monkeypatch):
     bench.measure()
     assert bench.ran == ["messages-node"]
     bench.measure("--seconds=2", "--skip=64k")
-    assert bench.ran == [*FORWARDING_STEPS[:-1], "messages-request"]
+    assert bench.ran == [*FORWARDING_STEPS[:-2], "messages-request"]
     monkeypatch.setattr(steps, "digest", lambda program: "rebuilt")
     assert list(bench.measure().steps) == bench.ran
 

@@ -1,50 +1,33 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// ColdFrames: a long queue between the generator and the worker. Frames leave the processor's
-// caches while they wait in it, as if a card had written them to memory.
+// Frames that arrive in memory, as from a NIC on a CPU without Intel's DDIO. The router's rig and
+// l3fwd use the same function.
 #pragma once
 
+#include <immintrin.h>
+#include <rte_cycles.h>
 #include <rte_mbuf.h>
 
-#include <algorithm>
 #include <cstdint>
-#include <utility>
-#include <vector>
-
-#include "tools/benchmark/forward/generator.h"
 
 namespace posthaste::tools {
 
-class ColdFrames {
-  public:
-    static constexpr std::uint32_t kFrames = 1U << 17;  // about 40 MB of cache lines
-
-    // The pool must have kFrames mbufs to spare.
-    ColdFrames(rte_mempool* pool, Generator& generator) : queue_(kFrames) {
-        std::ranges::generate(queue_, [pool] { return rte_pktmbuf_alloc(pool); });
-        std::ranges::sort(queue_);  // else the time depends on how the pool was used before
-        for (rte_mbuf*& frame : queue_) {
-            generator.fill(&frame, 1);
+// Evicts the data of the frames from all CPU caches, but not their mbufs, which a driver writes.
+// Returns the TSC cycles that this took, which must not be timed.
+[[gnu::target("clflushopt")]] inline std::uint64_t flush_frames(rte_mbuf* const* frames,
+                                                                std::uint16_t count) noexcept {
+    constexpr unsigned kLineBytes = 64;
+    _mm_mfence();
+    const std::uint64_t began = rte_rdtsc_precise();
+    for (std::uint16_t i = 0; i < count; ++i) {
+        auto* const data = rte_pktmbuf_mtod(frames[i], char*);
+        for (unsigned at = 0; at < frames[i]->data_len; at += kLineBytes) {
+            _mm_clflushopt(data + at);
         }
     }
-
-    ~ColdFrames() { rte_pktmbuf_free_bulk(queue_.data(), kFrames); }
-
-    ColdFrames(const ColdFrames&) = delete;
-    ColdFrames& operator=(const ColdFrames&) = delete;
-
-    // Replaces the frames by the oldest ones. A driver writes the mbufs that it receives, so those
-    // are prefetched, but not their data.
-    void exchange(rte_mbuf** frames, std::uint16_t count) noexcept {
-        constexpr std::uint32_t kAhead = 64;
-        for (std::uint16_t i = 0; i < count; ++i, ++next_) {
-            std::swap(frames[i], queue_[next_ % kFrames]);
-            rte_mbuf_prefetch_part1(queue_[(next_ + kAhead) % kFrames]);
-        }
-    }
-
-  private:
-    std::vector<rte_mbuf*> queue_;
-    std::uint32_t next_ = 0;
-};
+    _mm_mfence();
+    const std::uint64_t ended = rte_rdtsc_precise();
+    _mm_lfence();
+    return ended - began;
+}
 
 }  // namespace posthaste::tools

@@ -70,7 +70,7 @@ class Findings:
         return slices
 
     def table(self) -> str:
-        lines = ["the router binary, 4 KiB pages"]
+        lines = ["the router binary, on 4 KiB pages unless a row says otherwise"]
         for row in self.rows.values():
             cost = statistics.median(row.ns)
             share = "" if row.fast_path is None else f"  fast path {100 * row.fast_path:.0f} %"

@@ -48,4 +48,20 @@ std::span<const std::string> json_payloads() {
     return payloads;
 }
 
+std::span<const std::string> json_batches() {
+    static const std::vector<std::string> batches = [] {
+        constexpr std::size_t kRecords = 13;
+        constexpr char kRecordBytes = 95;
+        const std::span<const std::string> texts = json_payloads();
+        std::vector<std::string> made(texts.size());
+        for (std::size_t i = 0; i < made.size() * kRecords; ++i) {
+            const std::string& text = texts[i % texts.size()];
+            made[i / kRecords] += std::string{0, kRecordBytes} +
+                                  text.substr(i * 7 % (text.size() - kRecordBytes), kRecordBytes);
+        }
+        return made;
+    }();
+    return batches;
+}
+
 }  // namespace posthaste::tools

@@ -10,4 +10,7 @@ namespace posthaste::tools {
 // The same 64 in every run. Their sizes are evenly spaced from 200 to 1,400 bytes.
 [[nodiscard]] std::span<const std::string> json_payloads();
 
+// For each of them a batch, as the client libraries make it: 13 records of 95 bytes of such text.
+[[nodiscard]] std::span<const std::string> json_batches();
+
 }  // namespace posthaste::tools

@@ -73,7 +73,7 @@ tl::expected<double, std::string> l3fwd_slice(Dialogue& l3fwd,
                                               double seconds) {
     return l3fwd
         .ask("flows " + std::to_string(options.flows) + (options.exact_match ? " 1 " : " 256 ") +
-             std::to_string(options.frame_bytes))
+             std::to_string(options.frame_bytes) + (options.has_cold_frames ? " 1" : " 0"))
         .and_then([&](const std::string&) { return ask_for_slice(l3fwd, seconds); });
 }
 

@@ -19,6 +19,7 @@ struct L3fwdOptions {
     bool exact_match = true;  // of five-tuples; else its FIB, with a /24 network for each flow
     std::uint32_t flows = 0;
     unsigned frame_bytes = 0;
+    bool has_cold_frames = false;
     unsigned core = 0;
     bool hugepages = false;
 };

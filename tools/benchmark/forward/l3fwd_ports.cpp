@@ -4,7 +4,8 @@
 //
 // A receive callback of port 0 writes the headers of a random flow into each frame. It also speaks
 // slice_protocol.h, so l3fwd stands still in it between slices. Before a slice, the command
-// "flows COUNT STEP FRAME_BYTES" chooses its traffic: flow n goes to 16.0.0.0 + n * STEP.
+// "flows COUNT STEP FRAME_BYTES COLD" chooses its traffic: flow n goes to 16.0.0.0 + n * STEP.
+// Between other devices, such as memif, it only loses its offloads.
 #include <rte_cycles.h>
 #include <rte_ethdev.h>
 #include <rte_ip.h>
@@ -17,8 +18,10 @@
 #include <cstring>
 #include <map>
 #include <random>
+#include <utility>
 #include <vector>
 
+#include "tools/benchmark/forward/cold_frames.h"
 #include "tools/benchmark/forward/slice_protocol.h"
 
 namespace {
@@ -45,6 +48,9 @@ class FlowSource {
             frame->packet_type = RTE_PTYPE_L2_ETHER | RTE_PTYPE_L3_IPV4 | RTE_PTYPE_L4_UDP;
         }
         frames_ += count;
+        if (is_cold_ != 0) {
+            flush_cycles_ += flush_frames(frames, count);
+        }
     }
 
   private:
@@ -59,7 +65,7 @@ class FlowSource {
     void read_flows() {
         unsigned flows = 0;
         unsigned step = 0;
-        if (std::scanf("%u %u %hu", &flows, &step, &frame_bytes_) != 3) {
+        if (std::scanf("%u %u %hu %u", &flows, &step, &frame_bytes_, &is_cold_) != 4) {
             std::_Exit(0);
         }
         std::mt19937 random;
@@ -119,7 +125,9 @@ class FlowSource {
             static_cast<double>(rte_rdtsc() - began_) / static_cast<double>(rte_get_tsc_hz());
         const bool is_over = seconds >= slice_seconds_ * (is_warming_ ? kWarmUpShare : 1);
         if (is_over || seconds - seconds_before_ >= kSlicePartSeconds) {
-            parts_.add(seconds - seconds_before_, frames_ - frames_before_);
+            const double flushing = static_cast<double>(std::exchange(flush_cycles_, 0)) /
+                                    static_cast<double>(rte_get_tsc_hz());
+            parts_.add(seconds - seconds_before_ - flushing, frames_ - frames_before_);
             seconds_before_ = seconds;
             frames_before_ = frames_;
         }
@@ -143,6 +151,8 @@ class FlowSource {
     std::map<std::array<unsigned, 2>, std::vector<std::uint32_t>> tapes_;  // by count and step
     const std::uint32_t* tape_ = nullptr;                                  // destinations
     std::uint16_t frame_bytes_ = 0;
+    unsigned is_cold_ = 0;
+    std::uint64_t flush_cycles_ = 0;  // of the current part
     std::uint64_t frames_ = 0;
     std::uint64_t next_clock_read_ = 0;
     double slice_seconds_ = 0;
@@ -213,7 +223,10 @@ int __wrap_rte_eth_dev_get_supported_ptypes(std::uint16_t /*port*/,
 
 int __wrap_rte_eth_dev_start(std::uint16_t port) {
     static FlowSource source;
-    if (port == 0 && rte_eth_add_rx_callback(port, 0, write_flows, &source) == nullptr) {
+    rte_eth_dev_info info{};
+    const bool is_null =
+        rte_eth_dev_info_get(port, &info) == 0 && std::strcmp(info.driver_name, "net_null") == 0;
+    if (port == 0 && is_null && rte_eth_add_rx_callback(port, 0, write_flows, &source) == nullptr) {
         return -ENOTSUP;
     }
     return __real_rte_eth_dev_start(port);

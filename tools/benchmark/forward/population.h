@@ -49,6 +49,8 @@ struct Population {
     bool matched_names = false;   // as many more names, which only patterns match
     // Of the configuration file. 0: the agents belong to the tenants of add_tenants().
     std::uint32_t configured_tenants = 0;
+    // Not 0: senders and receivers belong to so many tenants in turn, which thus share each name.
+    std::uint32_t tenants_in_turn = 0;
 
     [[nodiscard]] std::uint32_t senders() const noexcept { return many_senders ? half() : 1; }
 

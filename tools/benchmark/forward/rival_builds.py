@@ -19,7 +19,7 @@ WORKER_SOURCES = [f"common/{name}.cpp" for name in ("eal", "machine", "report")]
     f"forward/{name}.cpp" for name in (
         "forward_plan", "forward_worker", "generator", "instructions", "json_payloads",
         "matched_names", "modelled_nic", "overload", "population", "rig", "scenario", "tables",
-        "tenants", "traffic", "variants")]
+        "rule_sets", "tenants", "traffic", "variants")]
 REFERENCE_WORKER = "tools/benchmark/reference-worker"
 # The worker needs only this part of the control plane library, which is slow to compile.
 CONFIG_SOURCE = re.compile(
@@ -103,7 +103,8 @@ def l3fwd() -> pathlib.Path | None:
     if not sources:
         return None
     ports = HERE / "l3fwd_ports.cpp"
-    text = "".join(path.read_text("utf-8") for path in (*sources, ports, HERE / "slice_protocol.h"))
+    headers = (HERE / "cold_frames.h", HERE / "slice_protocol.h")
+    text = "".join(path.read_text("utf-8") for path in (*sources, ports, *headers))
     included = re.findall(r'#include "(\w+\.c)"', text)
     flags = [*shlex.split(run("pkg-config", "--cflags", "--libs", "libdpdk").stdout),
              "-O3", "-march=native", "-w", "-DALLOW_EXPERIMENTAL_API", "-lstdc++",

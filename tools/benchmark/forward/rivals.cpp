@@ -81,26 +81,32 @@ void Rivals::add_l3fwd(bool exact_match) {
     const auto add_row = [&](const std::string& row, std::uint32_t flows, std::size_t scenario) {
         options.flows = std::min(flows, kL3fwdFlowsMax);
         options.frame_bytes = rig_.frame_bytes(scenario);
+        options.has_cold_frames = rig_.scenarios()[scenario].has_cold_frames;
         contestants.push_back(
             {row,
-             title + ", " + std::to_string(options.flows) + " flows",
+             title + ", " + std::to_string(options.flows) +
+                 (options.has_cold_frames ? " flows, in memory" : " flows"),
              [l3fwd, options](double seconds) { return l3fwd_slice(*l3fwd, options, seconds); }});
     };
     add_row(key, options_.agents, 0);
     compare_with_last("rate_to_" + key, exact_match && options_.has_requests() ? 1 : 0);
     for (std::size_t i = 1; i < rig_.scenarios().size(); ++i) {
         const Scenario& of = rig_.scenarios()[i];
-        const bool is_headline = of.key == kNoSourceCheckKey || of.key == kSecuredKey;
-        if (of.scaled_agents == 0 && !(is_headline && exact_match)) {
+        const bool is_headline =
+            of.key == kNoSourceCheckKey || of.key == kSecuredKey || of.has_cold_frames;
+        if (is_headline ? !exact_match : of.scaled_agents == 0) {
             continue;
         }
-        const std::string name = of.scaled_agents != 0 ? key : "l3fwd";
+        const std::string name = is_headline ? "l3fwd" : key;
         const Population population = population_in(of, plan_.rig.population);
         add_row(of.key + "_" + name,
-                of.key == kNoSourceCheckKey ? population.receivers() : population.agents,
+                of.key.ends_with(kNoSourceCheckKey) ? population.receivers() : population.agents,
                 i);
-        comparisons.push_back(
-            {of.key + "_to_" + name, of.title + ": vs " + title, contestants.back().key, of.key});
+        comparisons.push_back({of.key + "_to_" + name,
+                               of.title + ": vs " + title,
+                               contestants.back().key,
+                               of.key,
+                               of.key == kColdKey ? 0.97 : 0});
     }
     if (exact_match && !options_.hugepages) {
         notes.emplace_back(

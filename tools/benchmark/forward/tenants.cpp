@@ -83,6 +83,9 @@ std::shared_ptr<routing::RateLedger> ledger_for(const Population& population, ro
 routing::TenantSlot tenant_slot_of(const Population& population, std::uint32_t number) noexcept {
     const bool sends = population.is_sender(number);
     const std::uint32_t place = place_of_agent(population, number);
+    if (population.tenants_in_turn != 0) {
+        return static_cast<routing::TenantSlot>(place % population.tenants_in_turn + 1);
+    }
     if (population.configured_tenants != 0) {
         const std::uint32_t turn = sends ? place : place / std::max(population.providers, 1U);
         return static_cast<routing::TenantSlot>(turn % population.configured_tenants + 1);

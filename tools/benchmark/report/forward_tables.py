@@ -25,6 +25,30 @@ SECURITY_FEATURES = {
     "content_policy": ("A content policy with one rule", "JSON"),
 }
 
+# By their variants: the set-up, and what it is compared with.
+SWEEP = {
+    "ports": ("32 ports", "2 ports"),
+    "providers_50000": ("50,000 providers of a name", "200 providers"),
+    "least_loaded_2000": ("Least-loaded among 2,000 providers", "200 providers, sticky"),
+    "tenants_50x4": ("50 isolated tenants with 4 providers each of one name", "no tenants"),
+    "tenants_250x4": ("250 isolated tenants with 4 providers each of one name", "no tenants"),
+    "tenants_2x100": ("2 isolated tenants with 100 providers each of one name", "no tenants"),
+    "tenants_250x20": ("Isolated tenants with 5,000 providers of one name", "no tenants"),
+    "names_10000": ("10,000 names in frames", "1,000 names"),
+    "pubsub_ipv6": ("Pub/sub over IPv6", "IPv4"),
+    "pubsub_vlans": ("Pub/sub over VLANs", "untagged"),
+    "pubsub_1023": ("Pub/sub to 1,023 subscribers, per copy", "30 subscribers"),
+    "pubsub_one_way": ("Pub/sub under one-way rules, always to new subscribers", "no rules"),
+    "pubsub_50x4": ("Pub/sub on a name that 50 isolated tenants share", "no tenants"),
+    "pubsub_250x4": ("Pub/sub on a name that 250 isolated tenants share", "no tenants"),
+    "six_rules": ("JSON under six rules", "no policy"),
+    "keywords": ("JSON under 10,000 keywords", "no policy"),
+    "costly_rule": ("JSON under a rule without fixed text", "no policy"),
+    "batches_six_rules": ("Batches of 1,261 bytes under six rules", "no policy"),
+    "batches_anchored": ("The same batches if one more rule has `^` or `$`", "six rules"),
+}
+CLIFF = 3  # times the baseline's time per frame
+
 
 def interval(figure: Json, style: str, power: int = 1) -> str:
     bounds = sorted(bound ** power for bound in figure.get("ci95", ()))
@@ -72,6 +96,19 @@ def security_costs(output: Json) -> str:
         ["Feature", "Payloads", "Throughput relative to the same traffic without it (95% CI)"],
         ([*cells, speedup_cell(output, f"{key}_rate")] for key, cells in SECURITY_FEATURES.items()),
         text_columns=(0, 1))
+
+
+def cliffs(output: Json) -> str:
+    ratios = {key: output["ratios"][f"{key}_rate"] for key in SWEEP}
+    slow = [key for key in SWEEP if CLIFF * ratios[key]["value"] < 1]
+    return table(
+        ["Set-up", "Baseline", "Time per frame", "Relative to the baseline (95% CI)"],
+        ([*SWEEP[key], f"{number(ratios[key]['denominator_ns'])} ns",
+          speedup_cell(output, f"{key}_rate", -1)] for key in slow), text_columns=(0, 1)
+    ) + "\n\n" + paragraph(
+        f"These take at most {CLIFF}× their baseline's time: "
+        + "; ".join(f"{SWEEP[key][0]} ({factor(1 / ratios[key]['value'])})"
+                    for key in SWEEP if key not in slow) + ".")
 
 
 def modelled(run: Run) -> Json:

@@ -15,7 +15,7 @@ MESSAGE_BLOCKS = ("results", "pools", "machine", "nats", "latency", "throughput"
 
 def blocks_of(run: Run) -> dict[str, dict[str, str | None]]:
     """By page and by the name in the block's marker. None: the run does not cover the block."""
-    if "security" not in run.steps or \
+    if "sweep" not in run.steps or \
             any("tie" not in line.data for line in message_tables.lines_of(run).values()):
         raise ReportError("the results are from an older version; run without --render")
     latency = "![Median and p99 forwarding latency by offered load]"
@@ -32,6 +32,7 @@ def blocks_of(run: Run) -> dict[str, dict[str, str | None]]:
             "forwarding-results": forwarding,
             "forwarding-setup": summary.forwarding_setup(run),
             "forwarding": forward_tables.rivals(run.steps["forward"]),
+            "cliffs": forward_tables.cliffs(run.steps["sweep"]),
             "sizes": f"{sizes}({SIZE_PLOT})",
             "load": f"{latency}({LATENCY_PLOT})\n\n{forward_tables.latency_by_load(run)}",
             **messages},

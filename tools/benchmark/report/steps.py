@@ -19,13 +19,14 @@ from typing import NamedTuple
 
 from benchmark.forward.findings import SLICE_SECONDS
 from benchmark.messages.rivals import nats_library_versions
-from benchmark.report.forward_tables import SECURITY_FEATURES
+from benchmark.report.forward_tables import SECURITY_FEATURES, SWEEP
 from benchmark.report.message_tables import ROWS
 from benchmark.report.results import Json, ReportError, Results, this_machine
+from benchmark.report.summary import FEW_AGENTS
 
 SCRIPTS = pathlib.Path(__file__).resolve().parents[1]
 ROUTER = "controlplane/posthaste"
-PROGRAMS = {"forward": ("tools/benchmark/posthaste-bench",),
+PROGRAMS = {"forward": ("tools/benchmark/posthaste-bench", ROUTER),
             "messages": (ROUTER, "tools/gate/posthaste-gate", "tools/client/c/libposthaste.so.1",
                          "tools/benchmark/messages/message-load")}
 ROWS_PER_STEP = 6  # they share a router, which takes long to start
@@ -44,21 +45,26 @@ def flags(**values: object) -> list[str]:
 
 
 def forward_steps(options: argparse.Namespace) -> Iterator[Step]:
-    common = flags(traffic="requests", no_replay=True, counted_frames=0,
-                   hugepages=not options.small_pages, agents=options.agents[-1],
-                   reference=options.reference)
+    common = flags(traffic="requests", counted_frames=0, hugepages=not options.small_pages,
+                   agents=options.agents[-1], repeat=options.runs)
     shortest = math.ceil(ROUNDS_MIN / options.runs) * SLICE_SECONDS
-    common += flags(repeat=options.runs)
+    alone = flags(nic_model="off", testpmd="off")
+    if not options.small_pages:
+        yield Step("memif", "forward", common + alone + flags(
+            seconds=max(options.seconds, shortest), ports="memif_l3fwd"))
+    common += flags(no_replay=True, reference=options.reference)
     main = common + flags(seconds=max(options.seconds, shortest), checksums="nic")
     yield Step("forward", "forward", main + flags(
         sizes=",".join(map(str, options.agents[:-1])) or None, nic_model="full"))
-    alone = flags(nic_model="off", testpmd="off")
+    few = FEW_AGENTS if options.agents[-1] > FEW_AGENTS else None
+    headlines = "no_source_check,secured,cold,cold_no_source_check" + f",cold_{few}" * bool(few)
     for launch in range(1, options.launches + 1):
         yield Step(f"launch-{launch}", "forward",
-                   main + alone + flags(variants="no_source_check,secured"))
+                   main + alone + flags(variants=headlines, sizes=few))
     alone += flags(seconds=max(options.variant_seconds, shortest), l3fwd="off")
-    yield Step("security", "forward",
-               common + alone + flags(checksums="nic", variants=",".join(SECURITY_FEATURES)))
+    for name, variants in (("security", SECURITY_FEATURES), ("sweep", SWEEP)):
+        yield Step(name, "forward",
+                   common + alone + flags(checksums="nic", variants=",".join(variants)))
     if options.variants:
         yield Step("variants", "forward", common + alone + flags(variants=options.variants))
 
@@ -111,7 +117,8 @@ def run_step(step: Step, build: pathlib.Path) -> Json:
     if process.returncode != 0:
         raise ReportError(f"step {step.name} failed: {shlex.join(command)}")
     output: Json = json.loads(text)
-    if step.name.startswith(("forward", "launch-")) and "l3fwd_exact" not in output["rows"]:
+    l3fwd = "memif_huge_l3fwd" if step.name == "memif" else "l3fwd_exact"
+    if step.name.startswith(("forward", "launch-", "memif")) and l3fwd not in output["rows"]:
         raise ReportError("\n".join([f"step {step.name} has no result for l3fwd",
                                      *(note for note in output["notes"] if "l3fwd" in note)]))
     return output

@@ -7,13 +7,17 @@ from benchmark.report.message_tables import NATS, lines_of, systems_of
 from benchmark.report.results import Json, Run
 
 VECTORS = {16: "AVX-512 (16 frames per vector)", 8: "AVX2 (8 frames per vector)", 0: "no vectors"}
-# Titles, with the key of their ratio to l3fwd.
+FEW_AGENTS = 10_000
+LOOKUP, MIX = "One lookup per frame, header-only messages", "Request mix"
+# By the key of their ratio to l3fwd: the title, and where frames arrive.
 FORWARDING = {
-    "One lookup per frame, header-only messages": "no_source_check_to_l3fwd",
-    "Request mix, with source check and load balancing": "rate_to_l3fwd_exact",
-    "Secured request mix, JSON payloads of 200–1,400 bytes": "secured_to_l3fwd",
+    "no_source_check_to_l3fwd": (LOOKUP, "CPU cache"),
+    "cold_no_source_check_to_l3fwd": (LOOKUP, "memory"),
+    "rate_to_l3fwd_exact": (MIX, "CPU cache"),
+    "cold_to_l3fwd": (MIX, "memory"),
+    f"size_{FEW_AGENTS}_to_l3fwd_exact": (f"{MIX}, {FEW_AGENTS:,} agents", "CPU cache"),
+    f"cold_{FEW_AGENTS}_to_l3fwd": (f"{MIX}, {FEW_AGENTS:,} agents", "memory"),
 }
-DRIVER_NS = (51, 63)  # for each frame; tools/docs/appliance.md has the method
 HEADLINES = {
     ("rate-1000", "median_us"): "Median latency at 1,000 requests/s",
     ("rate-10000", "median_us"): "Median latency at 10,000 requests/s",
@@ -44,31 +48,47 @@ def span(values: Iterable[float], style: Callable[[float], str] = number) -> str
     return "–".join(dict.fromkeys(map(style, (ordered[0], ordered[-1]))))
 
 
-def forwarding_row(launches: list[Json], ratio: str) -> list[str]:
-    """The times are those of the slices that the ratios compare."""
-    ratios = [launch["ratios"][ratio] for launch in launches]
-    own, other = ([each[key] for each in ratios] for key in ("denominator_ns", "numerator_ns"))
-    speedups = [round(each["value"], 2) for each in ratios]
-    return [f"{span(1e3 / ns for ns in own)} Mpps", f"{span(1e3 / ns for ns in other)} Mpps",
-            f"{span(speedups, '{:.2f}'.format)}×",
-            "Posthaste" if min(speedups) > 1 else "l3fwd" if max(speedups) < 1 else "tie",
-            span((1e3 / (ns + more) for ns in own for more in DRIVER_NS), "{:.1f}".format)
-            + " Mpps"]
+def mpps(times_ns: Iterable[float]) -> str:
+    return f"{span(1e3 / ns for ns in times_ns)} Mpps"
+
+
+def compared(own_ns: Iterable[float], other_ns: Iterable[float],
+             ratios: Iterable[float]) -> list[str]:
+    speedups = [round(ratio, 2) for ratio in ratios]
+    return [mpps(own_ns), mpps(other_ns), f"{span(speedups, '{:.2f}'.format)}×",
+            "Posthaste" if min(speedups) > 1 else "l3fwd" if max(speedups) < 1 else "tie"]
+
+
+def launched(launches: list[Json], ratio: str) -> list[list[float]]:
+    """Both times and their ratio. The times are those of the slices that the ratio compares."""
+    return [[launch["ratios"][ratio][key] for launch in launches]
+            for key in ("denominator_ns", "numerator_ns", "value")]
 
 
 def forwarding_headlines(run: Run) -> str:
     launches = run.of_kind("launch")
+    rows = [[*cells, *compared(*launched(launches, ratio))]
+            for ratio, cells in FORWARDING.items() if ratio in launches[0]["ratios"]]
+    if memif := run.steps.get("memif"):
+        times = ([memif["rows"][f"memif_huge_{name}"][key] for key in ("ns_least", "ns_most")]
+                 for name in ("posthaste", "l3fwd"))
+        ratio = memif["ratios"]["memif_to_l3fwd"]
+        rows.append([f"{MIX}, complete programs", "memif ports",
+                     *compared(next(times), next(times), ratio.get("ci95", [ratio["value"]]))])
+    secured, _, share = launched(launches, "secured_rate")
+    rows.append(["Secured request mix, JSON of 200–1,400 bytes", "CPU cache", mpps(secured), "",
+                 f"{span(share, '{:.2f}'.format)}× of the request mix", ""])
     return table(
-        [f"Forwarding on one core, {launches[0]['options']['agents']:,} agents", "Posthaste",
-         "DPDK l3fwd", "Speedup", "Better", "Posthaste with a NIC driver (estimate)"],
-        ([title, *forwarding_row(launches, ratio)] for title, ratio in FORWARDING.items()),
-        text_columns=(0, 4)) + "\n\n" + paragraph(
-        f"Each range covers {len(launches)} separate launches, from memory to memory without a "
-        f"physical NIC, on {hardware(run)}. The secured mix has tags, access rules, rate limits "
-        "and a content policy. l3fwd makes one exact-match lookup per frame in all rows, and reads "
-        "no payload. Both programs leave checksums to the NIC. The results include the time to "
-        f"generate frames. The estimate adds {span(DRIVER_NS, str)} ns per frame for DPDK's ice "
-        "driver.")
+        [f"Forwarding on one core, {launches[0]['options']['agents']:,} agents",
+         "Frames arrive in", "Posthaste", "DPDK l3fwd", "Speedup", "Better"],
+        rows, text_columns=(0, 1, 5)) + "\n\n" + paragraph(
+        f"Measured without a physical NIC, on {hardware(run)}. A NIC writes frames to memory, or "
+        "with Intel's DDIO to the CPU cache. The request mix has a source check and load "
+        "balancing, and the secured mix adds tags, access rules, rate limits and a content policy. "
+        "l3fwd makes one exact-match lookup per frame. Ranges cover "
+        f"{counted(len(launches), 'separate run')}, include the time to generate frames, and leave "
+        "checksums to the NIC. The memif row is one run with its 95% confidence interval; there, "
+        "both programs copy each frame twice, and only Posthaste verifies checksums.")
 
 
 def headlines(run: Run) -> str:
