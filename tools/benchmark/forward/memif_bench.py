@@ -22,7 +22,7 @@ from lab.laboratory import Laboratory
 from lab.namespaces import wait_until
 
 PEER = "tools/benchmark/memif-peer"
-EAL = ("--in-memory", "--no-pci", "--no-telemetry", "--log-level=error", "--single-file-segments")
+EAL = ("--in-memory", "--no-pci", "--no-telemetry", "--log-level=*:error", "--single-file-segments")
 L3FWD_FLOWS_MAX = 2 ** 21
 
 
@@ -68,12 +68,14 @@ def start_l3fwd(lab: Laboratory, program: pathlib.Path, flows: int, core: int,
     ipv4.write_text("".join(f"R16.{n >> 16}.{n >> 8 & 255}.{n & 255} 10.0.0.9 4747 5000 0x11 1\n"
                             for n in range(flows)), "utf-8")
     ipv6.write_text("R{0} {0} 9 9 0x11 0\n".format("2001:0db8" + ":0000" * 6), "utf-8")
-    l3fwd = start(lab, "l3fwd", program, f"--lcores=0@{core}", *EAL,
+    l3fwd = start(lab, "l3fwd", program, f"--lcores=0@{core}", *EAL, "--log-level=user1:info",
                   *(f"--vdev={each}" for each in devices), "--", "-p3", "--parse-ptype",
                   "--config=(0,0,0),(1,0,0)", "--lookup=em", f"--rule_ipv4={ipv4}",
                   f"--rule_ipv6={ipv6}")
-    last_socket = pathlib.Path(devices[-1].rpartition("socket=")[2])
-    wait_until(lambda: last_socket.exists() or l3fwd.poll() is not None, START_SECONDS, "l3fwd")
+    # It refuses peers while it loads its rules, and they do not try again.
+    log = lab.folder / "l3fwd.log"
+    wait_until(lambda: "entering main loop" in log.read_text("utf-8") or l3fwd.poll() is not None,
+               START_SECONDS, "l3fwd", pause=0.1)
     return l3fwd
 
 
