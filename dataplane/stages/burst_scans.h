@@ -73,12 +73,15 @@ class BurstScans {
                                           : nullptr;
         LaneMask clean;
         LaneMask joined;
+        LaneMask exempt;  // no policy applies
         routing::PolicyMask among = 0;
         for (const unsigned lane : texts != nullptr ? lanes : LaneMask()) {
             const auto& message = *reinterpret_cast<const routing::WireHeader*>(messages_[lane]);
             const routing::PolicyMask own =
                 set_.about_message(set_.at(direction_, port_of(lane)), message);
-            if (own != 0 && routing::join_payload(*texts, message)) {
+            if (own == 0 && (message.flags & routing::flag::fragment) == 0) {
+                exempt.set(lane);
+            } else if (own != 0 && routing::join_payload(*texts, message)) {
                 among |= own;
                 joined.set(lane);
             }
@@ -96,7 +99,7 @@ class BurstScans {
             }
         }
         scanned_ |= clean;
-        return clean;
+        return clean | exempt;
     }
 
     // Counts the rule matches of a message whose verdict() is ScanVerdict::counted. Call it only if
