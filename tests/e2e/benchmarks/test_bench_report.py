@@ -130,7 +130,7 @@ def test_every_row_is_published_with_defeats_and_losses(bench):
 def test_the_table_of_cliffs_has_what_takes_over_three_times_as_long(bench):
     rows, others = bench.blocks()["cliffs"].split("\n\n")
     assert rows.splitlines()[2:] == [
-        "| JSON under 10,000 keywords | no policy | 500 ns | 5.00× (4.00–6.25) |"]
+        "| JSON under 10,000 keywords | no policy | 500 ns | 5.00× |"]
     assert "32 ports (1.25×)" in others and "keywords" not in others
 
 

@@ -100,14 +100,15 @@ def security_costs(output: Json) -> str:
 
 def cliffs(output: Json) -> str:
     ratios = {key: output["ratios"][f"{key}_rate"] for key in SWEEP}
-    slow = [key for key in SWEEP if CLIFF * ratios[key]["value"] < 1]
+    times = {key: each["denominator_ns"] / each["numerator_ns"] for key, each in ratios.items()}
+    slow = [key for key in SWEEP if times[key] > CLIFF]
     return table(
-        ["Set-up", "Baseline", "Time per frame", "Relative to the baseline (95% CI)"],
+        ["Set-up", "Baseline", "Time per frame", "Relative to the baseline"],
         ([*SWEEP[key], f"{number(ratios[key]['denominator_ns'])} ns",
-          speedup_cell(output, f"{key}_rate", -1)] for key in slow), text_columns=(0, 1)
+          f"{number(times[key])}×"] for key in slow), text_columns=(0, 1)
     ) + "\n\n" + paragraph(
         f"These take at most {CLIFF}× their baseline's time: "
-        + "; ".join(f"{SWEEP[key][0]} ({factor(1 / ratios[key]['value'])})"
+        + "; ".join(f"{SWEEP[key][0]} ({factor(times[key])})"
                     for key in SWEEP if key not in slow) + ".")
 
 
