@@ -68,14 +68,14 @@ class BootedImage:
     def await_forwarding(self, seconds: float = ANSWER_SECONDS) -> float:
         return await_forwarding(self.hosts, EDGE.address(2), EDGE.address(1), seconds)
 
-    def answer(self, prompt: str, line: str) -> None:
-        wait_until(lambda: prompt in self.console.text()[self._answered:], ANSWER_SECONDS,
+    def answer(self, prompt: str, line: str, seconds: float = ANSWER_SECONDS) -> None:
+        wait_until(lambda: prompt in self.console.text()[self._answered:], seconds,
                    f"the prompt '{prompt}'")
         self._answered = len(self.console.text())
         self.keyboard.sendall(line.encode() + b"\n")
 
     def log_in(self, password: str, *prompts: str) -> None:
-        self.answer("login: ", "root")
+        self.answer("login: ", "root", BOOT_SECONDS)
         for prompt in prompts:
             self.answer(prompt, password)
         self.answer("# ", "stty -echo; PS1= PS2= exec sh")
