@@ -115,17 +115,16 @@ std::string NicGuard::present_use(const Card& card, const Interface& interface) 
 
 // For an interface without an address.
 NicVerdict NicGuard::expected_use(const Card& card, const Interface& interface) const {
-    using Kind = NetworkSettings::Kind;
     const auto [kind, file] = read_network_settings(machine_.root, interface);
     const std::string& name = interface.name;
-    if (kind == Kind::no_address) {
+    if (kind == NetworkSettings::Kind::no_address) {
         return {};
     }
-    if (kind == Kind::named) {
+    if (kind == NetworkSettings::Kind::named) {
         return expected_because(name + " is about to be configured by " + file);
     }
     const bool is_managed = has_management_address();
-    const bool wants_address = kind == Kind::wildcard || interface.has_dhcp_client;
+    const bool wants_address = kind == NetworkSettings::Kind::wildcard || interface.has_dhcp_client;
     // Many systems try DHCP on every NIC, also on those that are meant for the router.
     if (wants_address && !has_default_route() && !is_shared_port(card)) {
         return expected_because(name + " waits for an address, and there is no default route yet");
@@ -135,7 +134,7 @@ NicVerdict NicGuard::expected_use(const Card& card, const Interface& interface) 
     if (!is_managed && interface.is_up && !is_plainly_spare && !is_shared_port(card)) {
         return expected_because(name + " is up, and no NIC has a management address yet");
     }
-    if (kind == Kind::pending || wants_address || !is_managed) {
+    if (kind == NetworkSettings::Kind::pending || wants_address || !is_managed) {
         return {Use::unsettled, name + " may still get an address"};
     }
     return {};
