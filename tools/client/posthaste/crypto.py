@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Where the core looks for OpenSSL's libcrypto."""
+"""The search list for OpenSSL's libcrypto."""
 
-# File names that it tries in place of the usual ones. Set them before the first Agent.
+# File names to load instead of the default ones. Set this before creating the first Agent.
 LIBRARIES: tuple[str, ...] = ()

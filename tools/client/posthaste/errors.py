@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""What can go wrong, as exceptions. All derive from PosthasteError."""
+"""The package's exceptions. All derive from PosthasteError."""
 from __future__ import annotations
 
 import sys
@@ -13,14 +13,15 @@ from . import native
 
 
 class PosthasteError(Exception):
-    """Something about a message or a registration failed.
+    """Base class of delivery and registration errors.
 
-    `delivered` is False if no program has got the message, so that it can be sent again without
-    harm; True if one has; None if that is not known.
+    `delivered` is False if no application has received the message, so that a retry is safe; True
+    if one has; and None if the outcome is unknown.
 
-    `capability` is the name that the call was addressed to; None for an agent's id. `provider` is
-    the agent that failed the call, or else the last one that it is known to have been sent to; None
-    if no provider has responded. A traceback shows both."""
+    `capability` is the name that the call was addressed to, or None for an agent's id. `provider`
+    is the agent that failed the call, or else the last one that the call is known to have been sent
+    to; it is None if no provider has responded. A traceback shows both. If a nested call fails a
+    handler, the outer caller's error names the outer provider, whose log names the inner one."""
 
     delivered: bool | None = None
     capability: str | None = None
@@ -45,26 +46,26 @@ def with_delivery(error: Error, delivered: bool | None) -> Error:
 
 
 class NoAnswer(PosthasteError, TimeoutError):
-    """Nobody answered in time. The message may have arrived all the same: see `delivered`.
+    """The call timed out. The message may still have arrived: check `delivered`.
 
-    `progress` is "queued" or "running" if the request's provider last reported that, and otherwise
-    None. A queued request may have started since. `parts` counts the parts that a stream has
-    yielded."""
+    `progress` is "queued" or "running", as the provider last reported, or None if it is unknown. A
+    queued request may have started since. `parts` counts the parts that a stream has yielded."""
 
     progress: str | None = None
     parts = 0
 
 
 class Gone(NoAnswer):
-    """The destination has ended or restarted, or a policy has begun to drop the message. An earlier
-    copy may have arrived. `code` is the router's error."""
+    """The destination has exited or restarted, or a content policy that drops the message was
+    loaded while it was in flight. An earlier copy may have arrived. `code` is the router's error
+    code."""
 
     code = 0
 
 
 class RateLimited(NoAnswer):
-    """The timeout has passed while a rate limit of the router held this agent back. A message may
-    have arrived all the same: see `delivered`."""
+    """The call timed out while a router's rate limit throttled this agent. The message may still
+    have arrived: check `delivered`."""
 
     REASON = "rate-limited by the router"
     name = "rate-limited"
@@ -72,13 +73,15 @@ class RateLimited(NoAnswer):
 
 
 class Failed(PosthasteError):
-    """The other agent received the request, and its handler failed. The text is its reason.
+    """The provider's handler failed, or a content policy dropped or redirected its reply. The text
+    gives the reason.
 
-    `code` is for programs. A handler chooses it by raising Failed, or by `message.fail()`. Else it
-    is "exception", "no-handler", "closed", "cancelled", "undelivered", "unread" or "overloaded"; or
-    "no-answer" or the name of a refusal if the handler's own call has failed. It is empty if the
-    other side gives none. `delivered` is False if no handler has started, as after a provider's
-    queue_timeout."""
+    A handler sets `code` by raising Failed("no such page", code="not-found"), or with
+    `message.fail()`. The library's own codes are "exception", "no-handler", "closed", "cancelled",
+    "undelivered", "unread" and "overloaded". If a nested call failed the handler, the code is
+    "no-answer" or the name of the refusal. It is empty if the provider sent none.
+
+    `delivered` is False if no handler has started, as after a provider's queue_timeout."""
 
     delivered = True
     code = ""
@@ -89,25 +92,25 @@ class Failed(PosthasteError):
 
 
 class Unsupported(PosthasteError):
-    """The provider's client is too old to take a request for a capability by its id."""
+    """The provider's client library is too old for a capability request addressed to its id."""
 
     delivered = False
 
 
 class Closed(PosthasteError):
-    """The agent was closed, another process has registered its id, or it was opened before this
+    """The agent is closed, another process has taken over its id, or it was opened before this
     process was forked."""
 
 
 class Unsent(NamedTuple):
-    """A message that is not known to have arrived, and why."""
+    """A message whose delivery is unconfirmed, with the cause."""
     to: uuid.UUID | str
     data: bytes
     error: PosthasteError
 
 
 class Undelivered(PosthasteError):
-    """The agent is closed now, but `messages` are not known to have arrived."""
+    """The agent has closed, but the delivery of `messages`, a list of Unsent, is unconfirmed."""
 
     def __init__(self, text: str, messages: Sequence[Unsent] = ()) -> None:
         super().__init__(text)
@@ -115,20 +118,21 @@ class Undelivered(PosthasteError):
 
 
 class IdentityError(PosthasteError):
-    """A key file, a secret file or the id cannot be used. The text has the cause."""
+    """The key file, the secret file or the id is unusable. The text gives the cause."""
 
 
 class GateRefused(PosthasteError):
-    """There is no connection to a gate, and another attempt would fail too. The text has the
-    cause, such as a wrong certificate or a missing library."""
+    """The connection to a gate failed, and a retry would fail too. The text gives the cause, such
+    as an invalid certificate or a missing library."""
 
     delivered = False
 
 
 class Refused(PosthasteError):
-    """A router or the other agent answered with an error code. No program has got the message.
+    """A router or the receiver rejected the call. No application has received the message.
 
-    For a message, the `name` "unauthorised" means that a content policy drops it."""
+    `name` and `code` identify the error. For a message, the name "unauthorised" always means that a
+    content policy dropped it."""
 
     delivered = False
 
@@ -143,7 +147,7 @@ class Refused(PosthasteError):
 
 
 class IdInUse(Refused):
-    """A living agent with another key holds this id."""
+    """A live agent with a different key holds this id."""
 
 
 class UnknownAgent(Refused):
@@ -151,16 +155,16 @@ class UnknownAgent(Refused):
 
 
 class NoProvider(Refused):
-    """No agent that has this capability is available."""
+    """No provider of this capability is available. An agent cannot call itself."""
 
 
 class TooLarge(Refused):
-    """The message is longer than the receiver accepts."""
+    """The message exceeds the receiver's size limit."""
 
 
 class Forbidden(Refused):
-    """The receiver's tenant does not accept messages from this agent's tenant. A changed rule also
-    ends requests that had arrived; then `delivered` is None."""
+    """An authorization rule denies messages from this agent's tenant to the receiver's. A rule
+    change also fails requests that have already arrived; `delivered` is then None."""
 
 
 CLASSES: dict[str, type[Refused]] = {

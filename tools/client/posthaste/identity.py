@@ -48,6 +48,6 @@ def identify(agent: uuid.UUID | None, key_file: FilePath | None,
 
 
 def key_id(key_file: FilePath) -> uuid.UUID:
-    """The id that belongs to a key file, which is created if it is missing. Raises
+    """Returns the agent id derived from a key file, and creates the file if it is missing. Raises
     IdentityError."""
     return identify(None, key_file, None).id

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A message as the program sees it, and how it is answered."""
+"""Received messages, and the methods that reply to them."""
 from __future__ import annotations
 
 import math
@@ -31,18 +31,18 @@ Handler = Callable[["Message"], Any]
 
 
 class Message:
-    """A message from another agent, an answer, or a part of an answer."""
+    """A received message, reply or part of a streaming reply."""
 
-    capability = ""  # to which it was addressed; empty: to this agent
+    capability = ""  # the name that it was sent to; empty if it was sent to the agent's id
     handler: Handler | None = None  # that it is for
     wants_reply = False
-    priority = "normal"  # or "low", "high" or "critical". The answer gets the same
-    traceparent: str | None = None  # its W3C trace context. The answer gets the same
-    # How many messages of the same sender to all providers of this capability were missed right
-    # before this one.
+    priority = "normal"  # or "low", "high" or "critical"; the reply inherits it
+    traceparent: str | None = None  # the W3C trace context; the reply inherits it
+    # The number of pub/sub messages from the same publisher to this capability that were missed
+    # directly before this one.
     missed = 0
     answered = False
-    reply_headers: Headers | None = None  # set by a handler; they go with the next part or answer
+    reply_headers: Headers | None = None  # set by a handler; sent with the next part or the reply
     _headers: Headers | None = None
     _deadline = math.inf
     _header_block = b""
@@ -64,7 +64,7 @@ class Message:
 
     @property
     def source(self) -> uuid.UUID:
-        """The agent that sent it."""
+        """The sender's id."""
         return uuid.UUID(bytes=self._key[:16])
 
     @property
@@ -73,25 +73,28 @@ class Message:
 
     @property
     def remaining(self) -> float | None:
-        """Seconds for which the caller will still wait. None: that is not known."""
+        """Seconds until the caller's deadline, or None if it is unknown. Nested calls do not
+        inherit the deadline, so pass this as their timeout."""
         if self.cancelled:
             return 0.0
         return None if self._deadline == math.inf else max(0.0, self._deadline - time.monotonic())
 
     @property
     def cancelled(self) -> bool:
-        """Whether the caller has given up, or its timeout has passed. An answer is then dropped."""
+        """True if the caller has cancelled the request or timed out. A reply is then discarded."""
         if self.answered or not self.wants_reply:
             return time.monotonic() >= self._deadline
         return self._connection.is_cancelled(self._key)
 
     def reply(self, data: bytes, headers: Headers | None = None) -> None:
-        """Answers a request, once. The answer is sent again until it arrives."""
+        """Sends the reply, which is retransmitted until it arrives. Call it once, without await,
+        before the handler returns."""
         self._answer(native.REPLY, data, headers)
         self.answered = True
 
     def fail(self, reason: str, code: str = "") -> None:
-        """Answers a request with an error: the other side raises Failed, which has this `code`."""
+        """Replies with an error. The caller gets Failed, with this `code` of up to 100
+        characters."""
         if len(code) > CODE_MAX:
             raise ValueError(f"a code must have at most {CODE_MAX} characters")
         self.reply_headers = None
@@ -155,11 +158,10 @@ class Message:
 
 
 class Missed(NamedTuple):
-    """Consecutive messages of one sender to all providers that the agent will not get.
+    """A gap in one publisher's pub/sub messages; `messages` is the number missed.
 
-    With `messages` 0, the nil id and no capability, it is an outage notice: the agent has been
-    unreachable, and may lack messages of publishers that have closed meanwhile.
-    """
+    An outage notice has `messages` 0, the nil id and no capability. It means that the agent was
+    unreachable, and may have missed messages from publishers that have closed since."""
     source: uuid.UUID
     capability: str
     messages: int

@@ -11,13 +11,13 @@ from .native import PROVIDER
 
 
 class Provider(NamedTuple):
-    """An agent that has a capability."""
+    """A provider of a capability, as listed by providers()."""
     agent: uuid.UUID
     priority: int
     weight: int
     load_per_mille: int
     state: str   # "running", "draining" or "stopped"
-    router: str  # its name; empty: the router that was asked
+    router: str  # the name of its router; empty if that is the router that was queried
 
 
 def providers_in(data: bytes) -> list[Provider]:

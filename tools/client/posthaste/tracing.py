@@ -14,7 +14,7 @@ ACTIVE_TRACES: dict[object, str] = {}
 
 
 def new_traceparent() -> str:
-    """Begins a trace that is sampled, for programs without a tracing library."""
+    """Returns a new, sampled W3C trace context, for applications without a tracing library."""
     return f"00-{os.urandom(16).hex()}-{os.urandom(8).hex()}-01"
 
 
