@@ -40,12 +40,12 @@ export class AgentBase {
     return this.#connection.state;
   }
 
-  /** How many messages to all providers have not reached this agent. */
+  /** The number of pub/sub messages that this agent has missed. */
   get missed(): number {
     return Math.max(this.#session.missed.byNotices, this.#session.missed.byMessages);
   }
 
-  /** Outages after which the agent may lack pub/sub messages that `missed` does not count. */
+  /** The number of outages in which the agent may have missed further pub/sub messages. */
   get outages(): number {
     return this.#session.missed.outages;
   }
@@ -53,8 +53,8 @@ export class AgentBase {
   // --- requests ---
 
   /**
-   * Asks an agent by its id, or a provider of a capability. Rejects with NoProvider, UnknownAgent,
-   * Refused, Failed, NoAnswer, Gone or Closed.
+   * Sends a request to an agent's id or a capability, and returns the reply. Rejects with
+   * `NoProvider`, `UnknownAgent`, `Refused`, `Failed`, `NoAnswer`, `Gone` or `Closed`.
    */
   request(to: string, data: Data = EMPTY, options: RequestOptions = {}): Promise<Message> {
     try {
@@ -84,8 +84,9 @@ export class AgentBase {
   }
 
   /**
-   * As `request()`, but yields the parts of the answer. The provider waits while they are not
-   * taken. Leaving the loop cancels the request. After its first part it is not repeated.
+   * Like `request()`, but yields the parts of the reply. The provider pauses while the caller is
+   * 512 parts or 2 MiB behind. Leaving the loop cancels the request. A stream is never retried
+   * after its first part.
    */
   async *stream(to: string, data: Data = EMPTY, options: StreamOptions = {}):
     AsyncGenerator<Message, void, undefined> {
@@ -124,7 +125,10 @@ export class AgentBase {
     }
   }
 
-  /** Asks each of `providers()`. Returns its answer or its error by the timeout, by its id. */
+  /**
+   * Sends a request to every provider that `providers()` lists (scatter-gather). Returns each
+   * provider's reply or error by its id, at the latest when the timeout expires.
+   */
   async gather(capability: string, data: Data = EMPTY, options: GatherOptions = {}):
     Promise<Map<string, Message | PosthasteError>> {
     const connection = this.#connection, { core } = connection, call = callOf(core, options);
@@ -154,8 +158,8 @@ export class AgentBase {
   // --- messages ---
 
   /**
-   * Sends a message without an answer. Without `acknowledge`, one that fits a datagram is sent
-   * once, and the call waits only while there is no room for it.
+   * Sends a one-way message. Without `acknowledge`, the call waits only under backpressure, and a
+   * message that fits in one frame and has no headers may be lost silently.
    */
   async send(to: string, data: Data, options: SendOptions = {}): Promise<void> {
     const { core } = this.#connection, bytes = bytesOf(data), call = callOf(core, options);
@@ -176,8 +180,8 @@ export class AgentBase {
   }
 
   /**
-   * Begins an acknowledged message, so that many can be on their way. The call waits only while
-   * 64 MiB or 100 000 such messages are.
+   * Starts an acknowledged message, so that many can be in flight. Await the result's `arrived` for
+   * the ACK. The call itself waits only while 100,000 messages or 64 MiB are in flight.
    */
   async post(to: string, data: Data, options: MessageOptions = {}): Promise<Posted> {
     const { core } = this.#connection, bytes = bytesOf(data), call = callOf(core, options);
@@ -209,14 +213,14 @@ export class AgentBase {
   }
 
   /**
-   * The next message to the agent's id, unless that has a handler. undefined: none came before the
-   * timeout; by default there is none. Rejects with Closed.
+   * Returns the next message sent to the agent's id, unless the id has a handler. Returns
+   * `undefined` at the timeout, which is unlimited by default. Rejects with `Closed`.
    */
   receive(options: WaitOptions = {}): Promise<Message | undefined> {
     return this.#session.receive(options);
   }
 
-  /** The messages of `receive()`, until the program closes the agent. */
+  /** Yields the messages of `receive()` until the application closes the agent. */
   async *[Symbol.asyncIterator](): AsyncGenerator<Message, void, undefined> {
     try {
       for (let message; (message = await this.receive());) yield message;
@@ -228,17 +232,19 @@ export class AgentBase {
   // --- offers and queries ---
 
   /**
-   * Has `handler` take the messages to a capability, and resolves when the router has applied the
-   * offer. Other routers of a cluster learn of it later. Rejects with Refused.
-   * `capability` may be NAME@PRIORITY*WEIGHT, a pattern such as "tool/*", or the agent's id.
-   * After NoAnswer the change is still made when a router answers.
+   * Offers a capability and sets its handler. `capability` is a name, `NAME@PRIORITY*WEIGHT`, a
+   * pattern such as `tool/*`, or the agent's id.
+   *
+   * Resolves when the router has applied the offer; other routers of a cluster learn of it later.
+   * Rejects with `Refused`, or with `NoAnswer` at the timeout (10 s by default). After `NoAnswer`,
+   * the offer is still applied as soon as a router responds.
    */
   async serve(capability: string, handler: Handler, options: WaitOptions = {}): Promise<void> {
     if (typeof handler !== "function") throw new TypeError("a handler must be a function");
     return this.#session.handlers.offer(this.#nameIn(capability), capability, handler, options);
   }
 
-  /** Ends one `serve()` in the same way. Messages that have arrived are still handled. */
+  /** Removes an offer, and waits like `serve()`. Messages that have arrived are still handled. */
   async withdraw(capability: string, options: WaitOptions = {}): Promise<void> {
     return this.#session.handlers.withdraw(this.#nameIn(capability), options);
   }
@@ -256,8 +262,8 @@ export class AgentBase {
   }
 
   /**
-   * The agents that have a capability and may get messages now. `unavailable`: also those that are
-   * draining, stopped or at a dead router.
+   * Lists the available providers of a capability. With `unavailable`, it also lists those that are
+   * draining, stopped or attached to a failed router. The default timeout is 10 s.
    */
   async providers(capability: string, options: WaitOptions & { unavailable?: boolean } = {}):
     Promise<Provider[]> {
@@ -277,15 +283,18 @@ export class AgentBase {
     });
   }
 
-  /** The tenant of an agent, as the router knows it now. No sender can influence this. */
+  /**
+   * Returns an agent's tenant, or `undefined` if it has none. The router answers from the agent's
+   * registration, so a sender cannot forge the result. The default timeout is 10 s.
+   */
   async tenantOf(agent: string, options: WaitOptions = {}): Promise<string | undefined> {
     const id = this.#connection.core.address(agent, 0, "id");
     return decoder.decode(await this.#query(Verb.Tenant, agent, id, options)) || undefined;
   }
 
   /**
-   * Waits up to 30 s until the live subscribers have confirmed the messages published so far.
-   * Rejects with NoAnswer if one has not.
+   * Waits until the live subscribers have confirmed the messages published so far. Rejects with
+   * `NoAnswer` at the timeout (30 s by default), or after 10 s without progress.
    */
   flush(options: WaitOptions = {}): Promise<void> {
     return this.#session.flush(options);
@@ -294,17 +303,22 @@ export class AgentBase {
   // --- the end ---
 
   /**
-   * Takes no new conversations, and waits until the handlers and their answers are done. false:
-   * the timeout of 30 s has passed first. Queued requests without a conversation move to other
-   * providers; with `handover`, conversations do too.
+   * Stops accepting new conversations, and waits for running handlers and their replies. Resolves
+   * to `false` at the timeout (30 s by default).
+   *
+   * Queued requests without a conversation move to other providers. Without `handover`, existing
+   * conversations stay, and can keep the agent busy until the timeout.
    */
   drain(options: DrainOptions = {}): Promise<boolean> {
     return this.#session.drain(options);
   }
 
   /**
-   * Fails the begun requests, and gives the others back. Waits up to 30 s for messages on their
-   * way, and deregisters. Rejects with Undelivered, after it has closed, if some have not arrived.
+   * Fails the started requests, and returns unstarted ones to their callers for another provider.
+   * Then waits for in-flight messages (30 s by default), and deregisters. To let the handlers
+   * finish, call `drain()` first; a warning counts the cancelled ones.
+   *
+   * After closing, rejects with `Undelivered` if the delivery of some messages is unconfirmed.
    */
   close(options: WaitOptions = {}): Promise<void> {
     return this.#session.close(options);

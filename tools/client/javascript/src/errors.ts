@@ -2,18 +2,19 @@
 // What can go wrong. Wrong arguments are a TypeError or a RangeError instead.
 import type { Bytes } from "./types.js";
 
-/** Something about a message or a registration failed. */
+/** Base class of delivery and registration errors. */
 export class PosthasteError extends Error {
   /**
-   * false: no program has got the message, so it can be sent again without harm. true: one has.
-   * undefined: that is not known.
+   * `false` if no application has received the message, so that a retry is safe; `true` if one has;
+   * `undefined` if the outcome is unknown.
    */
   readonly delivered: boolean | undefined;
-  /** The name that the call was addressed to. undefined: it was for an agent's id. */
+  /** The name that the call was addressed to; `undefined` for an agent's id. */
   declare readonly capability?: string;
   /**
-   * The id of the agent that failed the call, or else of the last one that it is known to have been
-   * sent to. undefined: no provider has responded.
+   * The id of the agent that failed the call, or else of the last one that the call is known to
+   * have been sent to; `undefined` if no provider has responded. If it is known, the last line of
+   * `stack` shows it with the capability.
    */
   declare readonly provider?: string;
 
@@ -24,32 +25,32 @@ export class PosthasteError extends Error {
   }
 }
 
-/** Nobody answered in time. The message may have arrived all the same: see `delivered`. */
+/** The call timed out. The message may still have arrived: check `delivered`. */
 export class NoAnswer extends PosthasteError {
   /**
    * The request's state at its provider, as last reported; undefined if it is not known. A queued
    * request may have started since, so only `delivered` says whether a retry is safe.
    */
   progress: "queued" | "running" | undefined = undefined;
-  /** How many parts of a stream had arrived. */
+  /** The number of parts of a stream that had arrived. */
   parts = 0;
 }
-/** The destination has ended or restarted. An earlier copy may have arrived. */
+/** The destination has exited or restarted. An earlier copy of the message may have arrived. */
 export class Gone extends NoAnswer {}
-/** The timeout has passed while a rate limit of the router held this agent back. */
+/** The call timed out while a router's rate limit throttled this agent. */
 export class RateLimited extends NoAnswer {}
-/** The provider's client is too old to take a request for a capability by its id. */
+/** The provider's client library is too old for a capability request addressed to its id. */
 export class Unsupported extends PosthasteError {}
-/** The agent was closed, or another process has registered its id. */
+/** The agent is closed, or another process has taken over its id. */
 export class Closed extends PosthasteError {}
 /** The key, the secret or the id cannot be used. */
 export class IdentityError extends PosthasteError {}
-/** No connection to a gate is possible, as with a wrong certificate. */
+/** The connection to a gate failed for a lasting reason, such as an invalid certificate. */
 export class GateRefused extends PosthasteError {}
 
-/** The other agent's handler failed. A handler throws it to choose the `code`. */
+/** The provider's handler failed. A handler throws `new Failed(text, code)` to set the code. */
 export class Failed extends PosthasteError {
-  /** For programs, such as "exception" or "closed". Empty: the other side gives none. */
+  /** A machine-readable code, such as "exception" or "closed"; empty if the provider sent none. */
   readonly code: string;
 
   constructor(message: string, code = "", delivered = true) {
@@ -66,9 +67,9 @@ const CODES = [
 
 const codeName = (number: number): string => CODES[number] ?? `error-${number}`;
 
-/** A router or the other agent answered with an error of the wire format. */
+/** A router or the receiver rejected the call. */
 export class Refused extends PosthasteError {
-  /** Such as "unauthorised", which for a message means that a content policy drops it. */
+  /** The error's name. For a message, "unauthorised" means that a content policy dropped it. */
   readonly code: string;
   readonly number: number;
 
@@ -79,25 +80,25 @@ export class Refused extends PosthasteError {
   }
 }
 
-/** A living agent with another key holds this id. */
+/** A live agent with a different key holds this id. */
 export class IdInUse extends Refused {}
 /** No agent with this id is registered. */
 export class UnknownAgent extends Refused {}
-/** No agent that has this capability is available. */
+/** No provider of this capability is available. An agent cannot call itself. */
 export class NoProvider extends Refused {}
-/** The message is longer than the receiver accepts. */
+/** The message exceeds the receiver's size limit. */
 export class TooLarge extends Refused {}
-/** The receiver's tenant does not accept messages from this agent's tenant. */
+/** An authorization rule denies messages from this agent's tenant to the receiver's. */
 export class Forbidden extends Refused {}
 
-/** A message that is not known to have arrived, and why. */
+/** A message whose delivery is unconfirmed, with the cause. */
 export interface Unsent {
   to: string;
   data: Bytes;
   error: PosthasteError;
 }
 
-/** The agent is closed now, but `messages` are not known to have arrived. */
+/** The agent has closed, but the delivery of `messages` is unconfirmed. */
 export class Undelivered extends PosthasteError {
   readonly messages: Unsent[];
 

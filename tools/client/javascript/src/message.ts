@@ -8,14 +8,14 @@ import type { Bytes, Data, Headers, Priority } from "./types.js";
 
 const REASON_MAX = 65_536, CODE_MAX = 100;
 
-/** A message from another agent, an answer, or a part of an answer. */
+/** A received message, reply or part of a streaming reply. */
 export class Message {
-  /** In Node.js it is a Buffer. */
+  /** The payload. In Node.js, it is a `Buffer`. */
   readonly data: Bytes;
-  /** To which it was addressed. Empty: to this agent's id. */
+  /** The name that the message was sent to; empty if it was sent to the agent's id. */
   readonly capability: string;
   readonly wantsReply: boolean;
-  /** A handler sets these. They go with the next part or the answer. */
+  /** Headers that a handler sets, to be sent with the next part or the reply. */
   replyHeaders: Headers | undefined;
   readonly #connection: Connection;
   readonly #event: CoreEvent;
@@ -35,12 +35,12 @@ export class Message {
     this.#deadline = this.wantsReply ? connection.servedAt + event.remaining : Infinity;
   }
 
-  /** The data as UTF-8. */
+  /** The payload, decoded as UTF-8. */
   text(): string {
     return decoder.decode(this.data);
   }
 
-  /** The id of the agent that sent it. */
+  /** The sender's id. */
   get source(): string {
     return idText(this.#event.key);
   }
@@ -55,17 +55,17 @@ export class Message {
         ([, name = "", value = ""]) => [name, value]));
   }
 
-  /** As it has arrived, after any cap of its tenant. The answer gets the same. */
+  /** The priority on arrival, after any cap on the sender's tenant. The reply inherits it. */
   get priority(): Priority {
     return priorityIn(this.#event.flags);
   }
 
-  /** Its W3C trace context. The answer gets the same. */
+  /** The W3C trace context. The reply inherits it. */
   get traceparent(): string | undefined {
     return this.#event.extra?.trace || undefined;
   }
 
-  /** How many messages of the same sender to all providers were missed right before this one. */
+  /** The number of pub/sub messages from the same publisher missed directly before this one. */
   get missed(): number {
     return this.#event.extra?.missed ?? 0;
   }
@@ -74,18 +74,18 @@ export class Message {
     return this.#answered;
   }
 
-  /** Whether the caller has given up, or the agent has closed. An answer is then dropped. */
+  /** True if the caller has given up or the agent has closed. A reply is then discarded. */
   get cancelled(): boolean {
     return !!this.#controller?.signal.aborted ||
       (this.#isOpen() && this.#connection.core.isCancelled(this.#event.key));
   }
 
-  /** Milliseconds for which the caller will still wait. Infinity: that is not known. */
+  /** Milliseconds until the caller's deadline; `Infinity` if it is unknown. */
   get remaining(): number {
     return this.cancelled ? 0 : Math.max(0, this.#deadline - performance.now());
   }
 
-  /** Is aborted when the request is cancelled. Pass it to the calls that the handler makes. */
+  /** Aborted when the request is cancelled. Pass it to the handler's own calls. */
   get signal(): AbortSignal {
     if (!this.#controller) {
       this.#controller = new AbortController();
@@ -111,20 +111,20 @@ export class Message {
     this.#stopWatching = () => { forget(); cancel(); };
   }
 
-  /** Answers a request, once. The answer is sent again until it arrives. */
+  /** Sends the reply, which is retransmitted until it arrives. Call it only once. */
   reply(data: Data = EMPTY, headers?: Headers): void {
     this.#answer(Verb.Reply, data, headers ?? this.replyHeaders);
   }
 
-  /** Answers with an error. The caller gets Failed, with this `code` of up to 100 characters. */
+  /** Replies with an error. The caller gets `Failed`, with this `code` of up to 100 characters. */
   fail(reason: string, code = ""): void {
     const headers = code ? { code: code.slice(0, CODE_MAX).replaceAll("\0", "?") } : undefined;
     this.#answer(Verb.Fail, reason.slice(0, REASON_MAX), headers);
   }
 
   /**
-   * Sends a part of the answer; `reply()` ends it. Waits while the caller is behind. false: the
-   * caller waits no longer.
+   * Sends one part of a streaming reply; `reply()` ends the stream. Waits while the caller is
+   * behind. Resolves to `false` if the caller has given up.
    */
   async replyPart(data: Data, headers?: Headers): Promise<boolean> {
     if (!this.wantsReply) return true;
