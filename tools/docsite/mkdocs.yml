@@ -24,9 +24,10 @@ nav:
       - Performance: tools/docs/performance.md
       - Limits: tools/docs/limits.md
   - Write agents:
-      - Client guide: tools/client/README.md
+      - First steps: tools/client/README.md
+      - In production: tools/client/production.md
       - JavaScript: tools/client/javascript/README.md
-      - C library: tools/client/c/README.md
+      - C library: tools/client/c-library.md
       - MCP and A2A servers: tools/docs/mcp.md
       - API reference: tools/docs/api.md
   - Deploy:

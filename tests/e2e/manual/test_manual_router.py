@@ -12,6 +12,7 @@ from testkit.page import MANUAL, code_blocks
 from testkit.terminal import Server, Terminal
 
 AGENTS = ROOT / "tools/client/README.md"
+PRODUCTION = ROOT / "tools/client/production.md"
 
 
 @pytest.mark.slow
@@ -110,7 +111,7 @@ def test_the_programs_of_the_chapter_on_agents(lab):
 
 def test_the_fastapi_example_is_part_of_the_tested_file():
     """test_python_hosts.py runs that file."""
-    (block,) = code_blocks(AGENTS, "fastapi")
+    (block,) = code_blocks(PRODUCTION, "fastapi")
     assert block in (AGENTS.parent / "examples/fastapi_app.py").read_text()
 
 
@@ -119,7 +120,7 @@ def test_the_commands_of_the_chapter_on_agents(lab):
     terminal = Terminal(lab, "laptop").install()
     terminal.space.address("lo", "10.1.1.1/32")
     terminal.run("posthaste --listen 0.0.0.0:4747 &")
-    commands = "".join(code_blocks(AGENTS, "from-a-shell") + code_blocks(AGENTS, "ids"))
+    commands = "".join(code_blocks(AGENTS, "from-a-shell") + code_blocks(PRODUCTION, "ids"))
     commands = commands.replace(" bench ", f" --timeout {HANG_SECONDS} bench ")
     printed = terminal.type(re.sub(r" (serve|listen)\b.*", r"\g<0> &", commands))
     assert "HELLO" in printed and re.search('"registered": "5048', printed)

@@ -334,7 +334,7 @@ def test_a_timeout_tells_the_progress(hosts: TwoHosts, blocking: bool, limit: st
 
 
 def test_the_bounded_batch_of_the_guide(hosts: TwoHosts) -> None:
-    (example,) = code_blocks(CLIENT / "README.md", "bounded-batch")
+    (example,) = code_blocks(CLIENT / "production.md", "bounded-batch")
     Provider(hosts, """
         running = set()
         async def handle(message):
