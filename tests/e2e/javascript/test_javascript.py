@@ -18,6 +18,9 @@ from lab.timing import HANG_SECONDS, assert_in_time
 from posthaste.version import VERSION
 from testing import npm
 from testkit.c_programs import CLIENT, PatientBench, suite
+from testkit.page import code_blocks
+
+GUIDE = builder.HERE / "README.md"
 
 
 @pytest.fixture(name="node", scope="module")
@@ -40,6 +43,24 @@ def test_the_calls_of_an_agent(host, way):
     host.start_router()
     host.start_gate()
     host.passes("calls.mjs", way)
+
+
+def test_the_examples_of_the_guide(host):
+    host.start_router()
+    Gate(host.lab, port=4748, space=host.space)
+    (start,), (streaming,), (tickets,) = (
+        code_blocks(GUIDE, name) for name in ("quick-start", "streaming", "tickets"))
+    (host.lab.folder / "node_modules").mkdir()
+    (host.lab.folder / "node_modules/posthaste").symlink_to(host.package)
+    (host.lab.folder / "guide.mjs").write_text(
+        start.replace("await Promise.all", f"{streaming}await Promise.all")
+        + "const fetch = async (path) => ({ text: () => (console.log(path), 'abc') });\n"
+        + tickets.replace("wss://app.example", "ws://127.0.0.1:4748")
+        + "console.log(agent.state);\nawait agent.close();\n")
+    with host.running(host.node, "guide.mjs") as guide:
+        printed = guide.communicate(timeout=HANG_SECONDS)[0]
+    assert printed.splitlines() == ["hello Ada", "one", "two", "three", "/ticket", "registered"]
+    assert guide.returncode == 0
 
 
 def test_errors_name_their_location_and_nested_calls_inherit_the_trace(host):
