@@ -106,10 +106,15 @@ def cut_power(nic: pathlib.Path) -> None:
         root_port.write(power_and_lights_off.to_bytes(2, "little"))
 
 
-def await_lost_nics(count: int) -> None:
+def await_lost_nic(code: str) -> list[dict[str, str]]:
+    """Returns the findings of `check`, once that with this code says that a device is gone."""
     deadline = time.monotonic() + PATIENCE_SECONDS
-    while check().count("the device is gone") < count and time.monotonic() < deadline:
-        pass
+    while True:
+        checked = run("posthastectl", "-j", "-t", "60", "check")
+        findings: list[dict[str, str]] = json.loads(checked.stdout)["findings"]
+        if time.monotonic() > deadline or any(
+                row["code"] == code and "the device is gone" in row["text"] for row in findings):
+            return findings
 
 
 def take_back(case: dict[str, Any], seen: dict[str, Any]) -> None:
@@ -126,18 +131,13 @@ def take_back(case: dict[str, Any], seen: dict[str, Any]) -> None:
         seen[f"{file.name}_seconds"] = time.monotonic() - began
         return not writer.is_alive()
     seen["unbound"] = write(active / "driver/unbind", active.name)
-    await_lost_nics(1)
+    await_lost_nic("bond_member_down")
     seen["forwards_afterwards"] = forwards()
     if case["vanishes"]:
         cut_power(single)
     else:
         seen["removed"] = write(single / "remove", "1")
-    await_lost_nics(2)
-    seen["findings"] = json.loads(check())["findings"]
-
-
-def check() -> str:
-    return run("posthastectl", "-j", "-t", "60", "check").stdout
+    seen["findings"] = await_lost_nic("port_down")
 
 
 def start(case: dict[str, Any], seen: dict[str, Any]) -> None:
