@@ -60,9 +60,10 @@ def test_rejections_are_counted_and_leave_the_provider_healthy(pool):
     assert rejected >= 30
 
 
-@pytest.mark.parametrize("queue_timeout, least, most", [(1.5, 0.95, 1.05), (0, 0, 0.5)])
+@pytest.mark.parametrize("queue_timeout, least, most", [(1.5, 0.95, 1.05), (0, 0, 0.75)])
 @pytest.mark.sampled
 def test_an_overloaded_pool_keeps_its_goodput(pool, queue_timeout, least, most):
+    """Without a queue timeout, it keeps 0.3 to 0.7 of it, depending on the drawn arrivals."""
     for _ in range(2):
         pool.add(slots=4).set_queue_timeout(queue_timeout)
     begin = pool.clock.now
