@@ -19,15 +19,25 @@ TEST(poll_time, polls_only_after_frames_in_quick_succession) {
     EXPECT_TRUE(time.is_over(10'350 * kUs)) << "200 us after the one before";
 }
 
-TEST(poll_time, on_a_shared_core_polls_after_a_single_frame_only_if_the_last_had_a_reply) {
+TEST(poll_time, on_a_shared_core_polls_for_a_reply_but_not_for_a_later_request) {
+    for (const std::uint64_t reply_us : {20, 69, 70}) {
+        PollTime time(1'000 * kUs, true);
+        for (std::uint64_t at = 10'000; at < 11'000; at += 150) {
+            time.note_frames(at * kUs);
+            EXPECT_EQ(time.is_over((at + 49) * kUs), at == 10'000 || reply_us == 70) << reply_us;
+            time.note_frames((at + reply_us) * kUs);
+            EXPECT_TRUE(time.is_over((at + reply_us) * kUs)) << reply_us;
+        }
+    }
+}
+
+TEST(poll_time, on_a_shared_core_polls_throughout_back_to_back_requests) {
     PollTime time(1'000 * kUs, true);
-    time.note_frames(10'000 * kUs);
-    EXPECT_TRUE(time.is_over(10'000 * kUs));
-    time.note_frames(10'100 * kUs);
-    time.note_frames(11'000 * kUs);
-    EXPECT_FALSE(time.is_over(11'049 * kUs)) << "the next request";
-    time.note_frames(12'000 * kUs);
-    EXPECT_TRUE(time.is_over(12'000 * kUs)) << "that got no reply";
+    for (std::uint64_t frame = 0; frame < 10; ++frame) {
+        const std::uint64_t at = (10'000 + 60 * frame) * kUs;
+        time.note_frames(at);
+        EXPECT_EQ(time.is_over(at), frame < 2) << frame;
+    }
 }
 
 TEST(poll_time, yields_only_on_a_shared_core) {
