@@ -89,9 +89,12 @@ class Agent(Process):
             self.world.runs[number] += 1
             self.core.reply(message.handle, bytes(size), {}, True, self.clock.now)
         else:
-            self.received_at = self.clock.now
-            self.world.ended("ok")
+            self.on_message()
         self.core.release(message.handle)
+
+    def on_message(self):
+        self.received_at = self.clock.now
+        self.world.ended("ok")
 
     def ask(self, request):
         self.core.request(request, self.clock.now)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A few cells of sweep.py, and cells that a seed draws."""
+"""A few cells of sweep.py, and cells and topologies that a seed draws."""
 import random
 
 import pytest
@@ -9,6 +9,7 @@ from sim.clients.mixes import HISTORIES, seeds_in_parts
 from . import shapes
 from .cells import Network, measure
 from .shapes import NETWORKS, SHAPES
+from .topologies import KINDS, Topology, draw_topology, measure_rates
 
 SHALLOW = NETWORKS["10M-shallow"]
 
@@ -60,3 +61,30 @@ def test_seeded_cells_lose_nothing_and_bound_their_bytes(cores, seeds):
         result = measure(cores["c"], shape(*arguments), network, seed)
         assert result.lost == result.failovers == 0 and result.cost < 4.5, \
             f"seed {seed}: {shape.__name__}{arguments} on {network}: {result}"
+
+
+@pytest.mark.parametrize("peer_mbit", [(1,) * 8 + (20,), (0.5, 0.5, 0.5, 1, 1, 2, 5)], ids=len)
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.sampled
+def test_a_bottleneck_of_one_peer_slows_only_that_peer(core, kind, peer_mbit):
+    rates = measure_rates(core, Topology(kind, 1_000, peer_mbit))
+    assert rates.lost == 0 and min(rates.shares) >= 0.65 and rates.cost < 1.4, rates
+
+
+@pytest.mark.slow
+def test_a_sender_that_wakes_up_late_fills_its_uplink(core):
+    rates = measure_rates(core, Topology("replies", 40, (1_000,) * 10, rtt_ms=1, pause_ms=20))
+    assert rates.lost == 0 and rates.total >= 0.85 and min(rates.shares) >= 0.4, rates
+
+
+@seeds_in_parts(HISTORIES // 5, mixed=False)
+def test_seeded_topologies_give_each_peer_its_share(cores, seeds):
+    """Flows compete for a full uplink like TCP connections, so not for equal shares. A feed sends
+    in bursts, which a short queue drops even if the feed is alone."""
+    for seed in seeds:
+        topology = draw_topology(seed)
+        rates = measure_rates(cores["c"], topology, seed)
+        has_own_limits = topology.uplink_mbit > sum(topology.peer_mbit)
+        least = 0.5 if has_own_limits and topology.kind != "topics" else 0.2
+        assert rates.lost == 0 and min(rates.shares) >= least and rates.total >= 0.55 and \
+            rates.cost < 1.6, f"seed {seed}: {topology}: {rates}"

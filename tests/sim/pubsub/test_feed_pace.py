@@ -41,6 +41,13 @@ def test_listeners_that_pause_delay_nobody_and_miss_nothing(world, paused, secon
     assert longest_wait(world.listeners[paused:]) < WAIT_MAX
 
 
+def test_a_listener_that_has_long_been_silent_is_bypassed_when_its_window_fills(world):
+    world.listeners[0].stall(1)
+    stream(world, 1.2, each_ms=1)
+    world.seconds_until_all_have_all()
+    assert longest_wait(world.listeners[1:]) < 0.005
+
+
 @pytest.mark.parametrize("pause, period", [(0.15, 0.2), (0.035, 0.037)])
 @pytest.mark.sampled
 def test_a_listener_that_pauses_again_and_again_delays_nobody(world, pause, period):

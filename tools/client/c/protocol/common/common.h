@@ -124,12 +124,20 @@ static inline void note_frame_loss(ph_core* core) {
 
 /* --- pacer.c --- */
 
-static inline bool pacer_is_active(const ph_core* core) {
-    return core->now < core->pacer.active_until;
+void pacers_open(ph_core* core);
+
+/* "The pacer" is the one that the flow currently belongs to. */
+static inline bool pacer_is_active(const ph_core* core, const struct paced_flow* flow) {
+    return core->now < core->pacers[flow->pacer].active_until;
+}
+
+/* Whether the flow has used up the burst that the pacer has allowed it. */
+static inline bool pacer_round_is_over(const ph_core* core, const struct paced_flow* flow) {
+    return core->pacers[flow->pacer].round_left == 0;
 }
 
 /* The pacer's RTT in microseconds, including the time that a receiver may take for its ACK. */
-double pacer_rtt(const ph_core* core);
+double pacer_rtt(const ph_core* core, const struct paced_flow* flow);
 /* Whether the pacer controls when the flow's frames are sent. */
 bool pacer_covers(const ph_core* core, const struct paced_flow* flow);
 /* Whether the flow may send now. If not, the flow is queued, and may send once pacer_next_round()

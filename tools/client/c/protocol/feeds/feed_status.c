@@ -25,7 +25,7 @@ static uint64_t status_time(ph_core* core,
         case STATUS_AFTER_SUSPECT:
             return now + ROUND_WAIT_MS * MS;
         case STATUS_ENDS_PACED:
-            return member->repaired_at + (uint64_t)pacer_rtt(core);
+            return member->repaired_at + (uint64_t)pacer_rtt(core, &feed->paced);
         case STATUS_RETRY_OF_ROUND:
             break;
     }

@@ -41,7 +41,8 @@ static inline uint64_t queueing_delay(const ph_core* core) {
 }
 
 static inline bool is_congested(const ph_core* core) {
-    return is_rate_limited(core) || queueing_delay(core) > TOLERATED_MS * MS;
+    return is_rate_limited(core) || queueing_delay(core) > TOLERATED_MS * MS ||
+           core->now < core->feeds.budget.congested_until;
 }
 
 /* Returns how long to wait for the member's response before presuming that the frame or the
