@@ -11,7 +11,8 @@ from sim.clients.routers import OPEN_SITE, SECURED_SITE
 from sim.clients.wire import MESSAGE
 
 JOB, TLV_SIGNAL = "job", 61
-FIND_SLOT, RECALL, RECALL_DONE, FREE, FULL, CLOSED, RECALLED, NOT_RECALLED = 1, 2, 3, *range(17, 22)
+FIND_SLOT, RECALL, RECALL_DONE = 1, 2, 3
+FREE, FULL, CLOSED, RECALLED, NOT_RECALLED, FREED = range(17, 23)
 
 
 def signal_of(datagram):

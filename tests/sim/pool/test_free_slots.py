@@ -12,7 +12,7 @@ from sim.clients.c_core import AgentOptions
 from sim.clients.calls import Call
 from sim.clients.policies import DIVERTED, DROPPED, POLICIES, SCAN
 from sim.clients.wire import HEARTBEAT, MESSAGE
-from sim.pool.replicas import JOB, Pool, providers_of, wait_of
+from sim.pool.replicas import JOB, RECALL, Pool, providers_of, wait_of
 from sim.pool.test_queueing_delay import p99, waits_in_shared_queue, workload
 
 REQUEST, FREE_SLOT = 0x13, 2
@@ -39,7 +39,7 @@ def with_announced_slot(pool, offer=JOB, **options):
 
 
 @pytest.mark.parametrize("median, callers, median_max, excess_max", [
-    (0.01, 1, 0.002, 0.02), (0.1, 1, 0.002, 0.05), (0.1, 16, 0.015, 0.4)])
+    (0.01, 1, 0.002, 0.02), (0.1, 1, 0.002, 0.05), (0.1, 16, 0.005, 0.15)])
 @pytest.mark.sampled
 def test_waits_are_close_to_those_of_a_shared_queue(core, median, callers, median_max, excess_max):
     replicas = [(1, 1)] * 16
@@ -101,9 +101,9 @@ def test_a_long_queue_wakes_nobody_more_often(pool):
 def test_which_new_requests_go_to_an_announced_slot(pool, options, is_direct):
     _, free = with_announced_slot(pool, strategy=options.get("strategy", "sticky")
                                   .replace("priority", "sticky"))
-    direct = record_direct_requests(pool)
+    direct, recalls = record_direct_requests(pool), pool.count(RECALL)
     pool.ask(1, **options)
-    pool.clock.run(0.002)
+    pool.clock.run(0.002, lambda: pool.count(RECALL) > recalls)  # a queued request may then move
     assert set(direct) == ({free.id} if is_direct else set())
 
 

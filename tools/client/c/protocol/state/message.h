@@ -75,6 +75,7 @@ struct job {
     /* A language binding's handler still uses the request, even after the binding has finished the
      * batch of messages that it took from the inbox. */
     bool is_held;
+    bool found_no_slot; /* on arrival, so it is reported as queued without the usual wait */
     uint8_t account;
     uint64_t started_at;
     struct job_count count;
