@@ -72,13 +72,14 @@ def test_each_row_counts_every_message_of_both_sides(bench):
     assert [(line["row"], line["posthaste"]["expected"], line["goal"] or line["bound"])
             for line in only["lines"]] == [
         ("request", 5, 4), ("many", 40, 1.5), ("many", 40, 1), ("agent", 100, 3.5),
-        ("agent-1300", 100, 1.3), ("capability", 100, 1.5), ("64k", 5, 1.2), ("1m", 5, 1.2),
+        ("agent-1300", 100, 1.3), ("capability", 100, 1.5), ("names-2", 100, None),
+        ("names-50", 100, None), ("64k", 5, 1.2), ("1m", 5, 1.2),
         ("all", 16 * 20, 1.1), ("mixed-150", 100, None), ("mixed-1300", 100, 1.1),
         ("mixed-4k", 100, 1.1), ("8k", 100, 1), ("window-32", 100, 4), ("window-1024", 100, 1),
         ("one-way", 100, 1.2), *[("rate-1000", 5, None)] * 2, *[("rate-10000", 5, None)] * 4,
         ("many-warm", 40, 1.2), ("many-warm", 40, 1), *[("slow-workers", 5, None)] * 2,
         *[("slow-workers-16", 40, None)] * 2, ("cluster", 5, 2.5), ("cluster-10000", 5, 3),
-        ("one-core", 5, 1.4), ("paused", 4 * 20, 50_000), ("overload", 2 * 100, 0.9),
+        ("one-core", 5, 1.4), ("paused", 4 * 20, 15_000), ("overload", 2 * 100, 0.9),
         ("idle", 0, 0.1), ("gate", 5, 0.8), ("gate-1m", 5, 0.8), ("gate-asyncio", 5, None),
         ("gate-asyncio-1m", 5, None), ("gate-idle", 0, 50_000), ("gate-idle", 0, 0.1),
         ("gate-killed", 100, 2_500_000), ("router-killed", 100, 2_500_000),

@@ -9,6 +9,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "tools/benchmark/messages/clock.h"
 
@@ -23,6 +24,7 @@ struct Settings {
     std::string host = "127.0.0.1";
     std::size_t port = 0;  // 0: the library's default
     std::string name = "bench/load";
+    std::size_t names = 1;  // of a stream, whose messages go to each in turn
     To to = To::capability;
     bool requests = false;  // the clients ask and answer
     bool receives = false;
@@ -47,10 +49,37 @@ struct Settings {
 
     std::size_t duration_ms() const { return warm_ms + send_ms; }
 
+    [[nodiscard]] std::vector<std::string> all_names() const {
+        std::vector<std::string> all;
+        for (std::size_t i = 0; i < names; ++i) {
+            all.push_back(names == 1 ? name : name + "." + std::to_string(i));
+        }
+        return all;
+    }
+
+    // The NATS subject that covers all names.
+    [[nodiscard]] std::string subject() const { return names == 1 ? name : name + ".*"; }
+
     // The client uses ask() and work() instead of request() and serve().
     bool has_event_loop() const {
         return idle || (requests && !receives && (rate != 0 || in_flight > 1));
     }
+};
+
+// Hands out destinations in turn.
+template <class Destination>
+class Rotation {
+  public:
+    explicit Rotation(std::vector<Destination> all) : all_(std::move(all)) {}
+
+    const Destination& next() {
+        at_ = at_ + 1 < all_.size() ? at_ + 1 : 0;
+        return all_[at_];
+    }
+
+  private:
+    std::vector<Destination> all_;
+    std::size_t at_ = 0;
 };
 
 constexpr int kTimeoutMs = 20'000;  // of a request or a flush

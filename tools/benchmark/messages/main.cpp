@@ -39,6 +39,7 @@ began_ns. `idle` is like `answer`, but its clients share an event loop, and get 
                       is wss://HOST:PORT or tls://HOST, and SSL_CERT_FILE names the authority
   to=                 agent, capability or all (capability)
   name=               the receivers' name (bench/load)
+  names=              Posthaste and NATS: a stream goes to so many names in turn (1)
   clients=, bytes=    (1, 100); `send`, and `ask` with rate= or in_flight=, have one client
   receivers=          how many there are, for the senders of Valkey and ZeroMQ (1)
   least_bytes=        lengths are spread evenly from this, at least 8, to bytes=
@@ -276,6 +277,7 @@ bool set(Settings& settings, std::string_view word) {
     }
     const std::pair<std::string_view, std::size_t*> numbers[] = {
         {"port", &settings.port},
+        {"names", &settings.names},
         {"clients", &settings.clients},
         {"receivers", &settings.receivers},
         {"bytes", &settings.bytes},
@@ -302,7 +304,9 @@ bool is_possible(const Settings& settings) {
     const bool needs_numbers =
         settings.least_bytes != settings.bytes || settings.rate != 0 || settings.in_flight > 1;
     const bool is_single = !settings.receives && (!settings.requests || settings.has_event_loop());
-    return settings.clients != 0 && settings.receivers != 0 && settings.in_flight != 0 &&
+    const bool may_have_names = !settings.requests && settings.to != To::agent;
+    return (settings.names == 1 || (settings.names > 1 && may_have_names)) &&
+           settings.clients != 0 && settings.receivers != 0 && settings.in_flight != 0 &&
            settings.least_bytes >= (needs_numbers ? sizeof(Contents::Number) : 1) &&
            settings.least_bytes <= settings.bytes &&
            (!is_single || settings.clients == 1 || (settings.work_ms != 0 && settings.rate != 0));

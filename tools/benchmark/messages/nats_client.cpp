@@ -31,7 +31,10 @@ Bytes data_of(const natsMsg* message) {
 class NatsClient final : public Client {
   public:
     NatsClient(const Settings& settings, std::size_t /*index*/, Reader& reader)
-        : settings_(settings), reader_(reader), subject_(settings.name.c_str()) {
+        : settings_(settings),
+          reader_(reader),
+          subject_(settings.name.c_str()),
+          names_(settings.all_names()) {
         connect();
         if (settings.receives && settings.work_ms != 0) {
             require(natsInbox_Create(&inbox_));
@@ -39,7 +42,8 @@ class NatsClient final : public Client {
             require(pull());
             require(natsConnection_FlushTimeout(connection_, kTimeoutMs));
         } else if (settings.receives) {
-            subscribe(subject_, settings.to == To::capability, settings.synchronous);
+            subscribe(
+                settings.subject().c_str(), settings.to == To::capability, settings.synchronous);
         } else if (settings.has_event_loop() || (settings.requests && settings.synchronous)) {
             require(natsInbox_Create(&inbox_));
             subscribe(inbox_, false, !settings.has_event_loop());
@@ -85,7 +89,7 @@ class NatsClient final : public Client {
     // The threads of libnats do the work.
     void work(std::int64_t until_ns) override { await_readable(kNoDescriptor, until_ns); }
 
-    bool send(Bytes message) override { return publish(subject_, message); }
+    bool send(Bytes message) override { return publish(names_.next().c_str(), message); }
 
     bool flush() override {
         return natsConnection_FlushTimeout(connection_, kTimeoutMs) == NATS_OK;
@@ -164,6 +168,7 @@ class NatsClient final : public Client {
     const Settings& settings_;
     Reader& reader_;
     const char* subject_;
+    Rotation<std::string> names_;
     natsInbox* inbox_ = nullptr;  // for answers, unless natsConnection_Request() gets them
     natsConnection* connection_ = nullptr;
     natsSubscription* subscription_ = nullptr;

@@ -38,13 +38,14 @@ class NatsSingleClient final : public Client {
     NatsSingleClient(const Settings& settings, std::size_t index, Reader& reader)
         : settings_(settings),
           reader_(reader),
+          names_(settings.all_names()),
           inbox_("_INBOX." + std::to_string(getpid()) + "." + std::to_string(index)),
           input_(2 * settings.bytes + (settings.idle ? kIdleReadBytes : kReadBytes)) {
         connect();
         const std::string group = settings.to == To::capability ? " providers" : "";
         const bool pulls = settings.receives && settings.work_ms != 0;
         output_ = "CONNECT {\"verbose\":false,\"pedantic\":false}\r\nSUB " +
-                  (settings.receives && !pulls ? settings.name + group : inbox_) + " 1\r\n";
+                  (settings.receives && !pulls ? settings.subject() + group : inbox_) + " 1\r\n";
         if (pulls) {
             pull();
         }
@@ -76,7 +77,7 @@ class NatsSingleClient final : public Client {
     }
 
     bool send(Bytes message) override {
-        return publish(settings_.name, "", message) && (settings_.rate == 0 || write_output());
+        return publish(names_.next(), "", message) && (settings_.rate == 0 || write_output());
     }
 
     bool flush() override {
@@ -215,6 +216,7 @@ class NatsSingleClient final : public Client {
 
     const Settings& settings_;
     Reader& reader_;
+    Rotation<std::string> names_;
     const std::string inbox_;
     const int socket_ = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     std::unique_ptr<SSL, decltype(&SSL_free)> tls_{nullptr, SSL_free};

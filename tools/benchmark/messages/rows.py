@@ -26,6 +26,7 @@ class Row(NamedTuple):
     to: str = "capability"
     size: int = 100
     least_size: int = 0  # lengths are spread evenly from this to `size`; 0: all are equal
+    names: int = 1  # a stream goes to each of them in turn
     senders: int = 1
     receivers: int = 1
     messages: int = 0  # of each sender; 0: it sends for send_ms
@@ -51,12 +52,17 @@ class Row(NamedTuple):
         """How often each message should arrive."""
         return self.receivers if self.to == "all" else 1
 
+    def last_name(self, name: str) -> str:
+        """Of those that message-load derives from `name`."""
+        return name if self.names == 1 else f"{name}.{self.names - 1}"
+
     def titles(self) -> list[str]:
         size = f"{spaced(self.least_size)} to " * (self.least_size != 0) + spaced(self.size)
         return [line.title.format(size=size, count=spaced(self.messages), senders=self.senders,
                                   receivers=spaced(self.receivers), rate=spaced(self.rate),
                                   in_flight=spaced(self.in_flight), warm=self.warm_ms / 1000,
-                                  pause=self.pause_ms / 1000, overload=self.overload)
+                                  pause=self.pause_ms / 1000, overload=self.overload,
+                                  names=self.names)
                 for line in self.lines]
 
     def with_goal(self, goal: float | None) -> Row:
@@ -65,7 +71,7 @@ class Row(NamedTuple):
                                          for line in self.lines))
 
     def applies_to(self, system: str) -> bool:
-        if self.tls or self.veth or self.work_ms:
+        if self.tls or self.veth or self.work_ms or self.names > 1:
             return system == "nats" and not self.kills
         return system == "nats" or not (self.python or self.node or self.idle or self.servers > 1)
 
@@ -110,6 +116,8 @@ ROWS = (
     Row("agent-1300", (Line("stream to an agent, {size} bytes", "per_second", 1.3),), False,
         "agent", size=1_300),
     Row("capability", (Line(STREAM, "per_second", 1.5),), False),
+    *(Row(f"names-{names}", (Line("stream to {names} capabilities in turn, {size} bytes",
+                                  "per_second"),), False, names=names) for names in (2, 50)),
     Row("64k", (Line("64 KiB each way", "median_us", 1.2),), True, size=64 * KIB),
     Row("1m", (Line("1 MiB each way", "median_us", 1.2),), True, size=KIB * KIB),
     Row("all", (Line("{count} messages at once to {receivers} receivers, copies", "per_second",
@@ -158,7 +166,7 @@ ROWS = (
     Row("one-core", (Line("all on one core, {rate} requests/s, median", "median_us", 1.4),),
         True, warm_ms=100, rate=5_000, one_core=True),
     Row("paused", (Line("one of {receivers} subscribers pauses for {pause:g} s, longest wait of "
-                        "the others", "longest_us", bound=50_000),),
+                        "the others", "longest_us", bound=15_000),),
         False, "all", receivers=4, warm_ms=100, send_ms=2_200, rate=10_000, pause_ms=2_000),
     Row("overload", (Line("throughput at {overload} times peak load, relative to peak",
                           "of_highest", bound=0.9),),

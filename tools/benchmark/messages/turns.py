@@ -122,6 +122,8 @@ class Runner(NamedTuple):
                  "patience_ms": max(self.patience_ms, REQUEST_TIMEOUT_MS if row.kills else 0)}
         if row.work_ms:
             keys["work_ms"] = row.work_ms
+        if row.names > 1:
+            keys["names"] = row.names
         command = [*program, server.library, role,
                    *(f"{key}={value}" for key, value in keys.items()), *self.options]
         if self.namespaces:
@@ -158,7 +160,8 @@ class Runner(NamedTuple):
             if row.pause_ms:
                 receivers.append(start(receives, name=name, stop_at=after_warm_up))
             address, *_ = [each.line() for each in receivers]
-            self.server.await_receivers(name, 0 if row.to == "agent" else row.receivers)
+            self.server.await_receivers(row.last_name(name),
+                                        0 if row.to == "agent" else row.receivers)
             server_us = -self.server.processor_us()
             senders = start(sends, name=address, clients=row.senders,
                             stop_at=after_warm_up if row.kills else 0)

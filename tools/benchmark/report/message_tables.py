@@ -14,7 +14,7 @@ from benchmark.report.results import Json, Run
 NATS = "nats-server"
 ROWS = {row.name: row for row in rows.ROWS if not row.idle}  # idle agents take many minutes
 PUBLISHED = ["request", "64k", "1m", "all", "mixed-150", "mixed-1300", "mixed-4k", "8k",
-             "window-32", "rate-1000", "rate-10000", "many-warm", "slow-workers",
+             "names-2", "window-32", "rate-1000", "rate-10000", "many-warm", "slow-workers",
              "slow-workers-16", "veth-request", "veth-1300", "veth-8k", "cluster", "paused", "gate",
              "asyncio", "node-1m"]
 WORKLOADS = {
@@ -24,6 +24,7 @@ WORKLOADS = {
     **dict.fromkeys(("agent", "agent-1300"), "One-way to an agent, {size}"),
     **dict.fromkeys(("capability", "mixed-150", "mixed-1300", "mixed-4k", "8k"),
                     "One-way, {size}"),
+    **dict.fromkeys(("names-2", "names-50"), "One-way to {row.names} names in turn, {size}"),
     **dict.fromkeys(("64k", "1m"), "{size} each way"),
     "all": "Pub/sub: burst of {row.messages:,} messages to {row.receivers} subscribers, copies "
            "delivered",
