@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Hosts, and the programs that run on them."""
+import hashlib
 import math
+import os
 
 from .calls import data_of, number_of
 from .network import LOOKAHEAD, Clock, Link
@@ -19,6 +21,7 @@ class World:
         self.script = self.cluster.script
         self.cores = cores
         self.calls = []
+        self.seed, self.digest = seed, hashlib.sha256()  # of all datagrams and outcomes
         self.processes = self.cluster.processes
 
     def start(self, kind, offers=(), like=None, **link):
@@ -36,7 +39,18 @@ class World:
             return not waiting
         assert ended() or self.clock.run(seconds, ended), f"{waiting[-1]} has not ended"
 
+    def _print_digest(self):
+        """Two builds that behave alike give the same lines; see tests/README.md."""
+        self.digest.update(repr([(call.outcome, call.delivered, call.ended_at)
+                                 for call in self.calls]).encode())
+        line = f"seed {self.seed}: digest {self.digest.hexdigest()[:16]}"
+        print(line)
+        if path := os.environ.get("POSTHASTE_DIGESTS"):
+            with open(path, "a", encoding="utf-8") as file:
+                file.write(f"{os.environ.get('PYTEST_CURRENT_TEST')} {line}\n")
+
     def close(self):
+        self._print_digest()
         for process in self.processes:
             process.core.close()
         self.cluster.close()
@@ -131,6 +145,7 @@ class Process:
         due = self.core.due(self.clock.now)
         for router, datagram in self.core.output():
             assert len(datagram) <= self.world.cluster.mtu - 28
+            self.world.digest.update(b"%r %d %b" % (self.clock.now, router, datagram))
             self._carry_up(router, datagram)
         if due is not None:
             self._wake(max(due, self.clock.now + 0.000_002))
