@@ -147,13 +147,9 @@ static bool asks_for_parts(const struct stored* stored) {
     return stored->block->job != NULL && stored->block->job->takes_parts;
 }
 
-/* Whether routers have removed the caller's registration, perhaps because its secret was revoked.
- * Its queued requests do not start until a frame from it arrives, and fail if it stays absent. */
 static bool is_removed(const ph_core* core, const struct sender* caller) {
-    const struct path* const path = path_of(caller);
-    return path->code == PH_UNKNOWN_AGENT && path->denied_at != NEVER && !path->unreachable &&
-           !list_is_empty(&caller->awaiting_reply) &&
-           core->now >= caller->frame_at + CALLER_SILENT_MS * MS;
+    return is_removed_caller(&path_of(caller)->presence, core->now) &&
+           !list_is_empty(&caller->awaiting_reply);
 }
 
 /* Whether the sender's next message may start. The round robin skips a sender while it has used up

@@ -14,8 +14,6 @@ static const uint64_t kPingMissed = 560 * MS;
 /* Interval of the pings that test whether the routers' access rules still allow a caller. A changed
  * rule must take effect within 3 s. */
 static const uint64_t kAuthorized = 2000 * MS;
-/* A caller that routers report as unknown counts as gone once it has been silent for this long. */
-static const uint64_t kLapsed = 10000 * MS;
 /* Queued messages count as held up once no handler has taken a message for this long. */
 static const uint64_t kHeldUp = 1 * MS;
 /* A reply stream that holds up other callers fails once its own caller has read too little for
@@ -36,21 +34,14 @@ void callers_open(struct callers* all) {
 
 /* --- callers that have died --- */
 
-bool caller_outlives_errors(const ph_core* core, const struct path* caller) {
-    const uint64_t frame_at = caller->sender.frame_at;
-    return frame_at > caller->denied_at && core->now < frame_at + STOPPED_BUT_HEARD_MS * MS;
-}
-
 void caller_restarted(ph_core* core, struct sender* caller) {
     fail_jobs(core, caller, caller->confirmed_at, PH_GONE);
 }
 
-static bool needs_ping(const ph_core* core,
-                       const struct sender* caller,
-                       const struct job* job,
-                       uint64_t silence) {
+static bool needs_ping(const ph_core* core, const struct sender* caller, const struct job* job) {
     const struct path* const path = path_of(caller);
-    if (silence >= kPingMissed && !path->basic && path->pinged_at <= caller->frame_at) {
+    const uint64_t silence = core->now - min_u64(core->now, path->presence.frame_at);
+    if (silence >= kPingMissed && !path->basic && path->pinged_at <= path->presence.frame_at) {
         return true;
     }
     if (core->now >=
@@ -76,13 +67,9 @@ static void watch(ph_core* core, struct sender* caller) {
             job_cancel(core, job);
             continue;
         }
-        const uint64_t silence = core->now - min_u64(core->now, caller->frame_at);
-        if (silence >= kSilent && path->code != PH_OK && !path->unreachable &&
-            !caller_outlives_errors(core, path) &&
-            ((path->code == PH_NO_PROVIDER && path->gone) ||
-             (silence >= kLapsed && path->denied_at != NEVER))) {
+        if (is_dead_caller(&path->presence, core->now)) {
             fail_jobs(core, caller, NEVER, PH_GONE);
-        } else if (needs_ping(core, caller, job, silence)) {
+        } else if (needs_ping(core, caller, job)) {
             caller_ping(core, path);
         }
         return;
@@ -93,7 +80,7 @@ static void watch(ph_core* core, struct sender* caller) {
 
 static bool is_stalled(const ph_core* core, const struct job* job, uint64_t idle_timeout) {
     const uint64_t heard_at =
-        job->sequence != NULL ? job->sequence->heard_at : path_of(job->caller)->heard_at;
+        job->sequence != NULL ? job->sequence->heard_at : path_of(job->caller)->presence.heard_at;
     return job->collected == NULL &&
            core->now >= (job->refused ? job->progress_at + idle_timeout
                                       : max_u64(job->progress_at, heard_at) + kOutage);

@@ -11,7 +11,7 @@ static const uint64_t kOutageMax = 15000 * MS;
 
 static bool may_send_request(const ph_core* core, const struct path* peer) {
     const struct sender* const caller = &peer->sender;
-    return !peer->gone && !peer->basic &&
+    return !peer->presence.gone && !peer->basic &&
            (caller->has_conversation ||
             (caller->selected_at != 0 && core->now < caller->selected_at + kOutageMax));
 }
@@ -47,10 +47,7 @@ bool closing_pings_are_pending(const ph_core* core) {
 }
 
 bool closing_ping_accept(struct path* provider, uint64_t now) {
-    /* Mark the closing provider as gone, so that later messages of its conversations go to another
-     * provider. */
-    path_set_gone(provider, true, now);
-    provider->queue.is_closing = true;
+    presence_closing_ping(&provider->presence, now);
     const struct link* const all = &provider->deliveries;
     for (const struct link* at = all->next; at != all; at = at->next) {
         const struct delivery* const each = CONTAINER_OF(at, struct delivery, route.in_path);

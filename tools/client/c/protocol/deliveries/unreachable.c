@@ -35,7 +35,7 @@ static void list_alternatives(ph_core* core, const struct path* peer, const ph_a
 }
 
 void unreachable_leave(ph_core* core, struct path* peer) {
-    const bool is_long_silent = core->now >= peer->sender.frame_at + UNREACHABLE_MS * MS;
+    const bool is_long_silent = core->now >= peer->presence.frame_at + UNREACHABLE_MS * MS;
     struct link moved;
     list_clear(&moved);
     for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
@@ -48,7 +48,7 @@ void unreachable_leave(ph_core* core, struct path* peer) {
             list_alternatives(core, peer, &each->to);
         }
     }
-    deliveries_move(core, &moved, peer, peer->code, false);
+    deliveries_move(core, &moved, peer, peer->presence.code, false);
 }
 
 /* Whether to move the conversation away from its unreachable provider now. Moving fails the
@@ -72,7 +72,7 @@ void unreachable_listed(ph_core* core,
                         const ph_id* capability,
                         const struct listing* listing) {
     struct path* const peer = path_find(core, provider);
-    if (listing->failed || peer == NULL || peer->code == PH_OK) {
+    if (listing->failed || peer == NULL || !is_missing(&peer->presence)) {
         return;
     }
     bool is_omitted = !listing->unsettled, has_another = false;
@@ -81,7 +81,8 @@ void unreachable_listed(ph_core* core,
         is_omitted &= !same_id(id, provider);
         has_another |= !same_id(id, provider) && !same_id(id, &core->id);
     }
-    if (!has_another || (!is_omitted && core->now < peer->absent_at + UNREACHABLE_MS * MS)) {
+    if (!has_another ||
+        (!is_omitted && core->now < peer->presence.absent_at + UNREACHABLE_MS * MS)) {
         return;
     }
     struct link moved;
@@ -100,5 +101,5 @@ void unreachable_listed(ph_core* core,
             each->retry_policy = PH_NEVER;
         }
     }
-    deliveries_move(core, &moved, peer, peer->code, false);
+    deliveries_move(core, &moved, peer, peer->presence.code, false);
 }

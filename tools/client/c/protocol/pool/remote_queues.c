@@ -142,7 +142,7 @@ void pool_ack_flags(ph_core* core, struct path* peer, const struct frame* frame)
         }
     }
     queue->flags = frame->flags & (IS_DRAINING | HANDS_OVER);
-    queue->is_closing &= (frame->flags & IS_DRAINING) != 0; /* the ping may be an old process's */
+    presence_drain_stated(&peer->presence, (frame->flags & IS_DRAINING) != 0);
 }
 
 struct pool* pool_take_status(ph_core* core, struct path* peer, const struct frame* frame) {

@@ -68,7 +68,6 @@ struct sender {
     size_t held[RESOURCES];
     struct stored_list waiting[ACCOUNTS];
     struct link in_round[ACCOUNTS];
-    uint64_t frame_at; /* arrival time of its last frame */
     /* Set when a partly received message of this sender is evicted. Until this time, the sender's
      * messages cannot evict those of others merely because those arrive slowly. */
     uint64_t slow_until;
@@ -101,10 +100,6 @@ struct sender {
      * pings pass as replies, even if an access rule denies the sender. */
     bool was_called;
 };
-
-/* A caller that awaits a reply counts as silent after this long without a frame. It normally pings
- * twice in this time. */
-enum { CALLER_SILENT_MS = 1000 };
 
 struct quotas {
     struct sums sums;
