@@ -25,10 +25,14 @@ void closing_pings_send(ph_core* core) {
             continue;
         }
         const struct delivery about = {.conversation = CLOSING_PING, .priority = peer->priority};
-        struct delivery* const ping = probe_new(core, ROLE_CONTROL_PROBE, &about, &peer->id, 0);
+        struct delivery* const ping =
+            probe_new(core,
+                      &about,
+                      (struct probe_draft){.role = ROLE_CONTROL_PROBE,
+                                           .agent = &peer->id,
+                                           .flags = PART,
+                                           .deadline = core->now + kOutageMax});
         if (ping != NULL) {
-            ping->flags |= PART;
-            ping->deadline = core->now + kOutageMax;
             probe_start(core, ping);
         }
     }

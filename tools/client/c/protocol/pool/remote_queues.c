@@ -134,6 +134,10 @@ void pool_accepted(ph_core* core, struct delivery* request) {
     }
 }
 
+void pool_process_changed(struct path* peer) {
+    peer->queue = (struct remote_queue){.accepted_at = peer->queue.accepted_at};
+}
+
 void pool_ack_flags(ph_core* core, struct path* peer, const struct frame* frame) {
     struct remote_queue* const queue = &peer->queue;
     if ((frame->flags & ~queue->flags & HANDS_OVER) != 0) {

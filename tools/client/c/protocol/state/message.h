@@ -150,6 +150,7 @@ struct block {
     /* Whether handlers served messages to the agent's id (inbox.serves_id) when the block entered
      * the inbox. */
     bool was_served;
+    bool announces_slot; /* a reply with the bit FREE_SLOT */
     uint8_t priority;
     char capability[NAME_MAX_BYTES + 1];
     struct stored stored[];
