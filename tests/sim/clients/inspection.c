@@ -26,7 +26,7 @@ size_t leftovers_of(const ph_core* core) {
                  (list_is_empty(&core->moves.recalls) ? 0 : 1);
     for (const struct link* at = all->paths_by_age.next; at != &all->paths_by_age; at = at->next) {
         const struct path* const path = CONTAINER_OF(at, struct path, by_age);
-        sum += path->in_flight + path->accepted + path->delivery_count;
+        sum += path->congestion.in_flight + path->watch.accepted + path->delivery_count;
     }
     return sum;
 }

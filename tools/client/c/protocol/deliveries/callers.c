@@ -35,23 +35,24 @@ void callers_open(struct callers* all) {
 /* --- callers that have died --- */
 
 void caller_restarted(ph_core* core, struct sender* caller) {
-    fail_jobs(core, caller, caller->confirmed_at, PH_GONE);
+    fail_jobs(core, caller, path_of(caller)->watch.confirmed_at, PH_GONE);
 }
 
 static bool needs_ping(const ph_core* core, const struct sender* caller, const struct job* job) {
     const struct path* const path = path_of(caller);
     const uint64_t silence = core->now - min_u64(core->now, path->presence.frame_at);
-    if (silence >= kPingMissed && !path->basic && path->pinged_at <= path->presence.frame_at) {
+    if (silence >= kPingMissed && !path->features.basic &&
+        path->watch.pinged_at <= path->presence.frame_at) {
         return true;
     }
-    if (core->now >=
-        max_u64(max_u64(job->came_at, caller->authorized_at), path->pinged_at) + kAuthorized) {
+    if (core->now >= max_u64(max_u64(job->came_at, caller->authorized_at), path->watch.pinged_at) +
+                         kAuthorized) {
         /* Ping to test the access rules. The caller's frames prove nothing: routers forward its
          * ACKs even if a rule now denies the caller. */
         return true;
     }
-    return core->now >= max_u64(job->came_at, path->pinged_at) + kSilent &&
-           (silence >= kSilent || job->came_at >= caller->confirmed_at);
+    return core->now >= max_u64(job->came_at, path->watch.pinged_at) + kSilent &&
+           (silence >= kSilent || job->came_at >= path_of(caller)->watch.confirmed_at);
 }
 
 /* Fails the jobs of a dead caller, or pings the caller if needed. A ping lets routers discover that

@@ -11,7 +11,7 @@ static const uint64_t kOutageMax = 15000 * MS;
 
 static bool may_send_request(const ph_core* core, const struct path* peer) {
     const struct sender* const caller = &peer->sender;
-    return !peer->presence.gone && !peer->basic &&
+    return !peer->presence.gone && !peer->features.basic &&
            (caller->has_conversation ||
             (caller->selected_at != 0 && core->now < caller->selected_at + kOutageMax));
 }

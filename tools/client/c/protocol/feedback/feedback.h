@@ -22,6 +22,8 @@ void batch_send_singly(ph_core* core, struct delivery* batch, const struct frame
 bool verdicts_error(ph_core* core, struct delivery* delivery, const struct frame* error);
 
 /* --- acks.c --- */
+/* Records what any frame of a peer shows: that it is there, and what it understands. */
+void peer_take_frame(const ph_core* core, const struct frame* frame, struct path* peer);
 void acks_take_frame(ph_core* core, const struct frame* frame, struct path* peer);
 /* Records the incarnation (the random id of a running client) that a peer states, and handles the
  * peer's restart if it has changed. False: the incarnation is 0, or belongs to the peer's previous

@@ -55,7 +55,8 @@ static void note_upload(ph_core* core, const struct delivery* upload, uint64_t u
 
 void pool_upload_progressed(ph_core* core, const struct delivery* upload) {
     const struct path* const path = upload->path;
-    if (core->now > upload->copies.first_at + kSlowUpload + 4 * (uint64_t)path->rtt.least) {
+    if (core->now >
+        upload->copies.first_at + kSlowUpload + 4 * (uint64_t)path->congestion.rtt.least) {
         note_upload(core, upload, core->now + path_timeout(core, path));
     }
 }
@@ -66,7 +67,7 @@ void pool_upload_progressed(ph_core* core, const struct delivery* upload) {
 static bool would_delay_uploads(const ph_core* core, const struct delivery* request) {
     return core->now < core->moves.uploading_until && request->fragments.count > 1 &&
            request->bytes >= min_u64(core->moves.upload_bytes / 8, LARGE_BYTES) &&
-           (request->path->queue.flags & IS_DRAINING) == 0;
+           (request->path->as_provider.queue.flags & IS_DRAINING) == 0;
 }
 
 static bool can_recall(const ph_core* core, const struct delivery* request) {
@@ -78,7 +79,8 @@ static bool can_recall(const ph_core* core, const struct delivery* request) {
  * newest queued one if a request there has recently started before its recall arrived. */
 static struct delivery* reachable_in_time(const ph_core* core, struct delivery* oldest) {
     for (struct link* at = oldest->path->deliveries.previous;
-         core->now < oldest->path->queue.recalls_late_until && at != &oldest->route.in_path;
+         core->now < oldest->path->as_provider.queue.recalls_late_until &&
+         at != &oldest->route.in_path;
          at = at->previous) {
         struct delivery* const each = CONTAINER_OF(at, struct delivery, route.in_path);
         if (is_listed(&each->mobility.in_pool) && pool_of(each) == pool_of(oldest) &&
@@ -125,7 +127,7 @@ static void recall_ordered(ph_core* core, struct delivery* request) {
 }
 
 void pool_accepted(ph_core* core, struct delivery* request) {
-    struct remote_queue* const queue = &request->path->queue;
+    struct remote_queue* const queue = &request->path->as_provider.queue;
     request->mobility.accepted_at = queue->accepted_at = max_u64(core->now, queue->accepted_at + 1);
     free_slot_note_use(request, request->path);
     enter_pool(core, request, false);
@@ -135,11 +137,12 @@ void pool_accepted(ph_core* core, struct delivery* request) {
 }
 
 void pool_process_changed(struct path* peer) {
-    peer->queue = (struct remote_queue){.accepted_at = peer->queue.accepted_at};
+    peer->as_provider.queue =
+        (struct remote_queue){.accepted_at = peer->as_provider.queue.accepted_at};
 }
 
 void pool_ack_flags(ph_core* core, struct path* peer, const struct frame* frame) {
-    struct remote_queue* const queue = &peer->queue;
+    struct remote_queue* const queue = &peer->as_provider.queue;
     if ((frame->flags & ~queue->flags & HANDS_OVER) != 0) {
         for (struct link* at = peer->deliveries.next; at != &peer->deliveries; at = at->next) {
             recall_ordered(core, CONTAINER_OF(at, struct delivery, route.in_path));
@@ -150,12 +153,12 @@ void pool_ack_flags(ph_core* core, struct path* peer, const struct frame* frame)
 }
 
 struct pool* pool_take_status(ph_core* core, struct path* peer, const struct frame* frame) {
-    struct remote_queue* const queue = &peer->queue;
+    struct remote_queue* const queue = &peer->as_provider.queue;
     if (frame->number <= NONE_QUEUED) {
         queue->state = frame->number == NONE_QUEUED ? QUEUE_EMPTY : QUEUE_UNKNOWN;
         return NULL;
     }
-    peer->free_slots.count = 0;
+    peer->as_provider.free_slots.count = 0;
     core->moves.backlog_until = max_u64(core->moves.backlog_until, responsive_until(core, peer));
     struct delivery* const head = accepted_request(core, frame->number, peer);
     if (head == NULL) { /* the reported request has ended, or its ACK was lost */

@@ -90,15 +90,10 @@ struct sender {
     struct link awaiting_reply, owed;
     /* Requests whose ACK is delayed, because a prompt reply would make it unnecessary. */
     struct link unacked;
-    /* Send time of the last ping that the sender has ACKed: it was still running then. */
-    uint64_t confirmed_at;
     uint64_t no_streams_until;
     /* Arrival time of the sender's last ping, which proves that the router's access rules still
-     * admit the sender. 0 if the ping proves nothing; see `was_called`. */
+     * admit the sender. 0 if the ping proves nothing; see `features.was_called`. */
     uint64_t authorized_at;
-    /* The sender has accepted a message or request from this agent. Routers then let the sender's
-     * pings pass as replies, even if an access rule denies the sender. */
-    bool was_called;
 };
 
 struct quotas {

@@ -85,12 +85,12 @@ void fragments_continue(ph_core* core,
 }
 
 void fragments_answered(ph_core* core, struct delivery* request, const struct path* peer) {
-    request->path->rtt.basic = peer->basic;
+    request->path->congestion.rtt.basic = peer->features.basic;
     outage_note_ack(core, request, peer);
     fragments_arrived(core, request, NULL, 1, NEVER);
 }
 
 void path_resume(ph_core* core, struct path* peer) {
-    peer->timeouts = 0;
+    peer->congestion.timeouts = 0;
     path_schedule(core, peer);
 }

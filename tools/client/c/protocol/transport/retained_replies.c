@@ -20,17 +20,18 @@ static const uint64_t kAfterLoss = 1000 * MS;
 /* Whether a reply may bypass the window. Short replies need no limit here: they are about as long
  * as requests, so the caller's window limits them. */
 static bool has_room(const struct path* caller, bool is_long) {
-    return list_is_empty(&caller->ready) &&
-           (!is_long ||
-            (caller->in_flight < WINDOW_MIN && caller->long_retained < LONG_RETAINED_MAX));
+    return list_is_empty(&caller->congestion.ready) &&
+           (!is_long || (caller->congestion.in_flight < WINDOW_MIN &&
+                         caller->long_retained < LONG_RETAINED_MAX));
 }
 
 static bool is_undisturbed(const ph_core* core, const struct path* caller) {
     const struct deliveries* const all = &core->deliveries;
-    return !core->closing && !core->leaving && caller->retried == NULL && caller->timeouts == 0 &&
-           core->now >=
-               max_u64(all->paused_until,
-                       max_u64(all->retains_no_reply_until, caller->retains_no_reply_until));
+    return !core->closing && !core->leaving && caller->retried == NULL &&
+           caller->congestion.timeouts == 0 &&
+           core->now >= max_u64(all->paused_until,
+                                max_u64(all->retains_no_reply_until,
+                                        caller->as_caller.retains_no_reply_until));
 }
 
 bool reply_send_and_keep(ph_core* core, struct delivery* reply) {
@@ -45,7 +46,7 @@ bool reply_send_and_keep(ph_core* core, struct delivery* reply) {
     delivery_set_state(reply, RETAINED);
     send_frame(core, reply, 0);
     ack_withdraw(core, reply);
-    list_append(&caller->retained, &reply->route.ready);
+    list_append(&caller->as_caller.retained, &reply->route.ready);
     caller->long_retained += is_long ? 1 : 0;
     reply->retry.at = core->now + kKeep;
     delivery_set_timer(core, reply);
@@ -62,15 +63,20 @@ void reply_asked_again(ph_core* core, const struct frame* request) {
     struct delivery* at = NULL;
     while ((at = delivery_find(core, request->conversation, request->number, at)) != NULL) {
         if (at->job == job && at->state == RETAINED) {
-            at->path->retains_no_reply_until = core->now + kAfterLoss;
+            at->path->as_caller.retains_no_reply_until = core->now + kAfterLoss;
             delivery_resend(core, at, false);
         }
     }
 }
 
+void retained_reply_acked(const ph_core* core, const struct delivery* reply, uint64_t delay) {
+    const uint64_t rtt = core->now - reply->copies.first_at;
+    rtt_sample(&reply->path->congestion.rtt, (double)rtt, (double)delay);
+}
+
 void retained_replies_retransmit(ph_core* core, struct path* caller) {
-    caller->retains_no_reply_until = core->now + kAfterLoss;
-    for (struct link* at; (at = list_take(&caller->retained)) != NULL;) {
+    caller->as_caller.retains_no_reply_until = core->now + kAfterLoss;
+    for (struct link* at; (at = list_take(&caller->as_caller.retained)) != NULL;) {
         delivery_resend(core, CONTAINER_OF(at, struct delivery, route.ready), false);
     }
 }
