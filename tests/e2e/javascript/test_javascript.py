@@ -73,6 +73,30 @@ def test_errors_name_their_location_and_nested_calls_inherit_the_trace(host):
     host.passes("nested.mjs")
 
 
+DELIVERED = [
+    ["handler failure", "Failed", True],
+    ["urgent handler failure", "Failed", True],
+    ["queue timeout", "Failed", False],
+    ["no provider", "NoProvider", False],
+    ["timeout", "NoAnswer", None],
+    ["part timeout", "NoAnswer", None],
+    ["timeout after a part", "NoAnswer", True],
+    ["part timeout after a part", "NoAnswer", True],
+    ["closed while running", "Closed", None],
+    ["closed before", "Closed", False]]
+
+
+@pytest.mark.parametrize("language", ["javascript", "python"])
+def test_both_bindings_report_the_same_errors(host, language, build):
+    host.start_router()
+    command = (host.node, TESTS / "delivered.mjs") if language == "javascript" else (
+        "env", f"PYTHONPATH={CLIENT}", f"POSTHASTE_LIBRARY={build}/tools/client/c/libposthaste.so",
+        sys.executable, TESTS / "delivered_in_python.py")
+    with host.running(*command) as program:
+        printed = program.communicate(timeout=HANG_SECONDS)[0]
+    assert [*map(json.loads, printed.splitlines())] == DELIVERED
+
+
 @pytest.mark.slow
 @pytest.mark.timed
 @pytest.mark.parametrize("way", ["udp", "gate"])

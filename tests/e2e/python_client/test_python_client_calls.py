@@ -143,6 +143,7 @@ def test_a_failure_has_a_code(hosts, blocking):
             except posthaste.Failed as error:
                 error = pickle.loads(pickle.dumps(error))
                 say(repr(error.code), error)
+                assert error.delivered is (to == "job")
         """, provider.id) == [
         "'not-found' Failed: no such page", "'forbidden' Forbidden: forbidden", "'busy' later",
         "'' no code", "'exception' KeyError: 'x'",

@@ -10,6 +10,7 @@ OK, CLOSED, PENDING, MESSAGE, ANSWER, ACKNOWLEDGE, NEVER = 0, 102, 114, 0, 1, 1,
 STATE, CHANGED = 2, 3  # kinds of events
 ERRORS = {1: "UnknownAgent", 2: "NoProvider", 3: "NoProvider", 7: "Refused", 100: "NoAnswer",
           101: "Failed", 102: "Closed", 110: "Gone", 111: "NoAnswer"}
+DELIVERED = None, False, True  # enum delivered
 REPEATS = ("if-gone", "never", "if-silent")
 STRATEGIES = ("sticky", "priority", "weighted", "least-loaded")
 Id = ctypes.c_ubyte * 16
@@ -59,9 +60,10 @@ PROTOTYPES = {
     "ph_core_gather": (TIME, P, c_char_p, P, SIZE, P, TIME, TIME),
     "ph_core_gather_with_priority": (TIME, P, c_char_p, P, SIZE, P, c_int, TIME, TIME),
     "ph_with_priority": (Address, Address, c_int), "ph_priority_of": (c_int, P),
-    "ph_core_next_gathered": (c_bool, P, TIME, P), "ph_core_finish": (None, P, TIME, TIME),
+    "next_gathered": (c_int, P, TIME, P), "ph_core_finish": (None, P, TIME, TIME),
     "send_with_receipt": (TIME, P, P, P, SIZE, P, TIME, TIME), "ph_wait_for": (Address, Address),
-    "next_event_is_undelivered": (c_bool, P), "serve_a_binding": (None, P),
+    "next_event_delivered": (c_int, P), "stream_delivered": (c_int, P, TIME),
+    "serve_a_binding": (None, P),
     "first_train_of": (c_uint, P, SIZE), "has_ended": (c_bool, P),
     "first_shared_train_of": (SIZE, P, SIZE, c_bool, P), "indexed_deliveries_of": (SIZE, P),
     "offer_sharing": (None, P), "siphash_of": (c_uint64, P, c_uint64),
@@ -86,6 +88,10 @@ def core_of(path):
         function = getattr(library, name)
         function.restype, function.argtypes = result, arguments
     return type("CCore", (CCore,), {"c": library})
+
+
+def name_of(error):
+    return ERRORS.get(error, str(error))
 
 
 def micro(seconds):
@@ -159,27 +165,24 @@ class CCore:
             headers[name] = value
         return ctypes.string_at(message[0].data, message[0].bytes), headers
 
-    def _failure(self, error, undelivered=False):
-        may_have_arrived = self.c.ph_may_have_arrived(error) and not undelivered
-        return ERRORS.get(error, str(error)), None if may_have_arrived else False
-
     def _take_gathered(self, ticket):
         each = Gathered()
-        while self.c.ph_core_next_gathered(self.core, ticket, byref(each)):
+        while (delivered := self.c.next_gathered(self.core, ticket, byref(each))) >= 0:
             yield bytes(each.provider), *(("ok", self._read(each.answer)) if each.error == OK else
-                                          self._failure(each.error))
+                                          (name_of(each.error), DELIVERED[delivered]))
             self.c.ph_free(each.answer)
 
-    def _end(self, call, error, answer, undelivered=False):
+    def _end(self, call, error, answer, delivered):
         del self.requests[call.handle]
         if error != OK:
-            name, delivered = self._failure(error, undelivered)
-            if name == "Failed" and b"queue timeout" in (failure := self._read(answer))[0]:
-                assert failure[1]["code"] == "overloaded"
-                name, delivered = "Rejected", False if "unbegun" in failure[1] else None
-            elif not call.is_request or error == CLOSED:  # then only the event's detail tells
-                delivered = False if undelivered else None
-            call.fail(name, delivered)
+            name = name_of(error)
+            if name == "Failed":
+                text, headers = self._read(answer)
+                assert ("unbegun" in headers) == (DELIVERED[delivered] is False)
+                if b"queue timeout" in text:
+                    assert headers["code"] == "overloaded"
+                    name = "Rejected"
+            call.fail(name, DELIVERED[delivered])
         elif call.gathers:
             call.gather([*self._take_gathered(call.handle)])
         else:
@@ -191,12 +194,12 @@ class CCore:
         if not self.requests:
             self.c.ph_core_due(self.core, micro(now))  # it tells the time
         while True:
-            undelivered = self.c.next_event_is_undelivered(self.core)
+            delivered = self.c.next_event_delivered(self.core)
             if not self.c.ph_core_event(self.core, byref(event)):
                 return None
             if event.kind == ANSWER:
                 assert event.ticket in self.requests, "a call has ended twice"
-                self._end(self.requests[event.ticket], event.error, event.message, undelivered)
+                self._end(self.requests[event.ticket], event.error, event.message, delivered)
             elif event.kind == STATE:
                 self.states.append(event.state)
             elif event.kind == CHANGED:
@@ -251,13 +254,14 @@ class CCore:
 
     def next_part(self, call, now):
         part = POINTER(Message)()
+        delivered = self.c.stream_delivered(self.core, call.handle)
         error = self.c.ph_core_next_part(self.core, call.handle, byref(part), micro(now))
         if error == OK and call.parts_taken < call.parts:
             data = self._read(part)[0]
             self.c.ph_free(part)
             return data
         if error != PENDING:
-            self._end(call, error, part)
+            self._end(call, error, part, delivered)
         return None
 
     def forget(self, call, now):

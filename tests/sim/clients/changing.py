@@ -102,6 +102,7 @@ class ChangingHistory(History):
                     assert provider in takers and more == (data_of(call.number, 8), call.headers), \
                         f"a wrong answer to {call}"
                 assert more is not False or provider not in takers, f"{call} was delivered"
+                assert more is not True or provider in takers, f"{call} was not delivered"
             if call.timeout == LONG and call.process is self.asker and not self.had_silence and \
                     not self.steady.lapsed:
                 outcomes = ("ok", "Failed") if self.steady.queue_timeout else ("ok",)

@@ -214,6 +214,8 @@ class History:
             assert call.begun or call.outcome != "ok" or unread, f"{call} is said to have arrived"
             assert not call.begun or call.delivered is not False, \
                 f"{call} was delivered, and has ended with {call.outcome}"
+            assert call.begun or call.delivered is not True, \
+                f"{call} was not delivered, and has ended with {call.outcome}"
             assert call.outcome != "ok" or call.parts_taken == call.parts, f"{call} lacks parts"
 
     def check_timeouts(self):

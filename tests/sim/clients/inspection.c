@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 #include "tests/sim/clients/inspection.h"
 
+#include "tools/client/c/protocol/calls/calls.h"
+#include "tools/client/c/protocol/common/common.h"
 #include "tools/client/c/protocol/core.h"
 #include "tools/client/c/protocol/redial.h"
 #include "tools/client/c/protocol/transport/gso.h"
@@ -84,8 +86,26 @@ void begin_flush(ph_core* core, uint64_t now) {
     retained_replies_hurry(core, now);
 }
 
+int next_event_delivered(const ph_core* core) {
+    return core->events.first != NULL ? (int)delivered_of(core->events.first) : DELIVERED_UNKNOWN;
+}
+
 bool next_event_is_undelivered(const ph_core* core) {
-    return core->events.first != NULL && core->events.first->detail.undelivered;
+    return next_event_delivered(core) == DELIVERED_NO;
+}
+
+int stream_delivered(const ph_core* core, uint64_t ticket) {
+    const struct stream* const stream = stream_find(core, ticket);
+    return stream != NULL ? (int)delivered_of(&stream->end) : DELIVERED_UNKNOWN;
+}
+
+int next_gathered(ph_core* core, uint64_t ticket, ph_gathered* result) {
+    struct queued taken;
+    if (!gather_take(core, ticket, &taken)) {
+        return -1;
+    }
+    *result = (ph_gathered){taken.detail.key.from, taken.event.error, taken.event.message};
+    return (int)delivered_of(&taken);
 }
 
 /* How many of these datagrams leave in the first train. */

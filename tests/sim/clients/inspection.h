@@ -30,6 +30,11 @@ uint64_t send_with_receipt(ph_core* core,
                            uint64_t now);
 void begin_flush(ph_core* core, uint64_t now);
 bool next_event_is_undelivered(const ph_core* core);
+/* These return the `enum delivered` that a binding would report for an error. */
+int next_event_delivered(const ph_core* core);
+int stream_delivered(const ph_core* core, uint64_t ticket);
+/* Also does what ph_core_next_gathered() does. -1: there is no result. */
+int next_gathered(ph_core* core, uint64_t ticket, ph_gathered* result);
 uint64_t siphash_of(const uint64_t key[2], uint64_t word);
 /* The functions of protocol/redial.h. `redial` has 128 bytes. */
 int connection_step(void* redial, ph_core* core, unsigned router, uint64_t* due);

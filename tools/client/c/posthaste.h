@@ -134,7 +134,7 @@ typedef struct ph_header {
 /* The name of the header that holds a failure's code, such as "closed". See ph_fail_with(). */
 #define PH_CODE_HEADER "code"
 /* A failure reply has this header if no application has started the request: the provider has
- * closed, or has rejected the request after its queue timeout. */
+ * closed, has no handler, or has removed the request from its queue. */
 #define PH_UNBEGUN_HEADER "unbegun"
 
 /* When to retry a request at another provider, although the first one may have started it. */

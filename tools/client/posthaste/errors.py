@@ -239,8 +239,7 @@ def with_parts(error: Error, parts: int) -> Error:
     return error
 
 
-def exception_of(error: int, text: str, code: int, cause: int,
-                 undelivered: bool) -> PosthasteError:
+def exception_of(error: int, text: str, code: int, cause: int) -> PosthasteError:
     """The exception for a ph_error. `text` is the router's reason, or why the agent has ended."""
     made: PosthasteError
     if error in (native.RATE_LIMITED, native.LIMITED_NO_ANSWER):
@@ -263,4 +262,4 @@ def exception_of(error: int, text: str, code: int, cause: int,
         made = Closed(text)
     else:
         made = PosthasteError(native.functions().error_text(error).decode())
-    return with_delivery(made, False if undelivered else None)
+    return made

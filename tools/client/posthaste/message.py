@@ -2,6 +2,7 @@
 """Received messages, and the methods that reply to them."""
 from __future__ import annotations
 
+import contextlib
 import math
 import time
 import uuid
@@ -130,6 +131,14 @@ class Message:
                           code[:CODE_MAX].encode(errors="replace").decode().replace("\0", "?"))
             except Closed:
                 pass  # nobody can answer any more
+
+    def _reject_unhandled(self) -> None:
+        """No handler or receive call has taken it, so its caller may safely retry."""
+        if self.wants_reply and not self.answered:
+            reason, code = NO_HANDLER
+            with contextlib.suppress(Closed):
+                self._answer(native.FAIL, reason.encode(), {CODE_HEADER: code, UNBEGUN_HEADER: ""})
+                self.answered = True
 
     def _skip(self) -> None:
         """It was cancelled before its handler started, so it must not count as completed."""

@@ -154,9 +154,10 @@ enum {
     RECORD_FOR_ID = 2, /* sent to the agent's id and queued for receive calls (FOR_RECEIVE) */
     /* The data are too large for the batch. Pass the record's `start` to ph_binding_long_data(). */
     RECORD_LONG = 4,
-    RECORD_UNDELIVERED = 8,
+    RECORD_UNDELIVERED = 8, /* of an error: DELIVERED_NO */
     /* The message was sent to the agent's id, and its handler was removed while it was queued. */
     RECORD_WITHDRAWN = 16,
+    RECORD_DELIVERED = 128, /* of an error: DELIVERED_YES */
 };
 
 /* Position of the two-bit message priority in the flags of a record or a call. The values are 0

@@ -106,13 +106,15 @@ static void add_result(struct event_batch* batch, const struct queued* result) {
     record->ticket = event->ticket;
     record->error = (uint16_t)event->error;
     if (event->error != PH_OK) {
+        static const uint8_t kFlags[] = {
+            [DELIVERED_NO] = RECORD_UNDELIVERED, [DELIVERED_YES] = RECORD_DELIVERED};
+        record->flags = kFlags[delivered_of(result)];
         add_location(batch, record, &result->detail);
     }
     if (!is_message) {
         const struct binding_extra extra = {.code = (uint8_t)result->detail.code,
                                             .cause = (uint8_t)result->detail.cause};
         record->extra = append(batch, &extra, sizeof extra);
-        record->flags = result->detail.undelivered ? RECORD_UNDELIVERED : 0;
     }
     if (event->message != NULL) {
         (is_message ? add_message : add_data)(batch, record, event->message);

@@ -51,7 +51,7 @@ export const strategyOf = (options: RequestOptions): number =>
   choice("strategy", options.strategy, STRATEGIES);
 
 export const priorityIn = (flags: number): Priority =>
-  PRIORITIES[flags >> PRIORITY_SHIFT] ?? "normal";
+  PRIORITIES[flags >> PRIORITY_SHIFT & 3] ?? "normal";
 
 export function textsOf(headers: Headers | undefined, traceparent = ""): Uint8Array | undefined {
   if (!headers && !traceparent) return undefined;

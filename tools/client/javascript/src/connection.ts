@@ -117,14 +117,15 @@ export class Connection {
   }
 
   #errorOf(event: CoreEvent): PosthasteError {
+    const delivered = event.flags & Flag.Undelivered ? false :
+      event.flags & Flag.Delivered ? true : undefined;
     if (event.error === Code.Failed) {
-      const { headers } = new Message(this, event);
-      return new Failed(decoder.decode(event.data), headers.code, headers.unbegun === undefined);
+      const { code } = new Message(this, event).headers;
+      return Object.assign(new Failed(decoder.decode(event.data), code), { delivered });
     }
     const text = event.error === Code.Closed ?
       this.reasons.get(Code.Closed) ?? "the agent was closed" : decoder.decode(event.data);
-    return errorOf(event.error, text,
-      { ...event.extra, undelivered: (event.flags & Flag.Undelivered) !== 0 });
+    return Object.assign(errorOf(event.error, text, event.extra ?? {}), { delivered });
   }
 
   /** Of the registration. */

@@ -120,7 +120,6 @@ export const enum Code {
 export interface Detail {
   code?: number;
   cause?: number;
-  undelivered?: boolean;
 }
 
 /** By enum timeout_cause. */
@@ -149,7 +148,6 @@ export function withParts(error: PosthasteError, parts: number): PosthasteError 
 
 /** @internal `text` is the router's reason, or why the agent has ended. */
 export function errorOf(error: Code, text: string, detail: Detail = {}): PosthasteError {
-  const delivered = detail.undelivered ? false : undefined;
   const last = codeName(detail.code ?? 0);
   switch (error) {
     case Code.UnknownAgent: return new UnknownAgent(error, text);
@@ -160,14 +158,14 @@ export function errorOf(error: Code, text: string, detail: Detail = {}): Posthas
     case Code.Revoked: return new Forbidden(Code.Forbidden, "after the request had arrived", true);
     case Code.IdInUse: return new IdInUse(detail.code ?? 0, text);
     case Code.RateLimited:
-    case Code.LimitedNoAnswer: return new RateLimited("rate-limited by the router", delivered);
+    case Code.LimitedNoAnswer: return new RateLimited("rate-limited by the router");
     case Code.Unsupported: return new Unsupported("the provider's client is too old", false);
-    case Code.Gone: return new Gone(`${last}, after the message may have arrived`, delivered);
+    case Code.Gone: return new Gone(`${last}, after the message may have arrived`);
     case Code.GateRefused: return new GateRefused(text, false);
-    case Code.NoMemory: return new PosthasteError("out of memory", delivered);
+    case Code.NoMemory: return new PosthasteError("out of memory");
     case Code.NoAnswer:
-    case Code.NotDelivered: return timeoutOf(detail, delivered, text);
-    default: return error < Code.NoAnswer ? new Refused(error, text) : new Closed(text, delivered);
+    case Code.NotDelivered: return timeoutOf(detail, undefined, text);
+    default: return error < Code.NoAnswer ? new Refused(error, text) : new Closed(text);
   }
 }
 

@@ -165,6 +165,12 @@ export class Message {
     this.#ifPossible(() => this.fail(reason, code));
   }
 
+  /** @internal No handler has taken it, so its caller may safely retry. */
+  rejectUnhandled(): void {
+    this.#ifPossible(() => this.#answer(Verb.Fail, "the agent has no handler for this request",
+      { code: "no-handler", unbegun: "" }));
+  }
+
   /** @internal The agent closes while the handler runs. */
   abort(): void {
     this.giveUp("the agent was closed", "closed");

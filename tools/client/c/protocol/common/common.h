@@ -289,7 +289,7 @@ static inline struct event_detail detail_of(const struct delivery* delivery) {
         .key.from = last_receiver_of(delivery),
         .code = delivery->cause == WAS_REFUSED ? delivery->retry.refusal : delivery->code,
         .cause = delivery->cause,
-        .undelivered = is_undelivered(delivery)};
+        .delivered = is_undelivered(delivery) ? DELIVERED_NO : DELIVERED_UNKNOWN};
     memcpy(detail.capability, delivery->to.capability, sizeof detail.capability);
     return detail;
 }

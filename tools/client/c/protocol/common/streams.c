@@ -89,5 +89,16 @@ void request_ended(ph_core* core,
     if (reply != NULL) {
         end.detail.key.from = reply->from;
     }
+    if (end.event.error == PH_FAILED && ph_header_value(reply, PH_UNBEGUN_HEADER) == NULL) {
+        end.detail.delivered = DELIVERED_YES;
+    } else if (end.event.error == PH_FAILED && !request->copies.maybe_elsewhere) {
+        end.detail.delivered = DELIVERED_NO;
+    } else if (end.event.error == PH_FAILED || error == PH_REVOKED) {
+        end.detail.delivered = DELIVERED_UNKNOWN;
+        if (reply != NULL) { /* an earlier provider may have run the request */
+            message_remove_header(reply, PH_UNBEGUN_HEADER);
+        }
+    }
+    end.detail.delivered = has_parts(request) ? DELIVERED_YES : end.detail.delivered;
     request_tell_end(core, request->stream, &end);
 }

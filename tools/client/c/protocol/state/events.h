@@ -33,6 +33,9 @@ enum timeout_cause {
     STILL_RUNNING,
 };
 
+/* Whether an application has received the message of a call that has failed. */
+enum delivered { DELIVERED_UNKNOWN, DELIVERED_NO, DELIVERED_YES };
+
 /* Details of an event that do not fit in the public ph_event. */
 struct event_detail {
     /* For an event about a request that this agent handles, the request's sender and ids. Otherwise
@@ -40,7 +43,7 @@ struct event_detail {
     struct key key;
     ph_error code; /* the last error of a router or a receiver */
     enum timeout_cause cause;
-    bool undelivered; /* the message has certainly reached no application */
+    enum delivered delivered; /* what the delivery has shown; applications get delivered_of() */
     char capability[sizeof((ph_address*)NULL)->capability]; /* destination of the call */
 };
 
@@ -49,6 +52,13 @@ struct queued {
     ph_event event;
     struct event_detail detail;
 };
+
+/* The `delivered` of an error, which the bindings only report. */
+static inline enum delivered delivered_of(const struct queued* result) {
+    const ph_error error = result->event.error;
+    const bool is_refusal = !ph_may_have_arrived(error) && error != PH_NO_MEMORY;
+    return is_refusal ? DELIVERED_NO : result->detail.delivered;
+}
 
 struct event_list {
     struct queued *first, *last;

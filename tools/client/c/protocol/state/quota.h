@@ -148,5 +148,6 @@ struct callers {
     /* Ring of the requests whose replies were abandoned because their callers were unreachable. If
      * such a caller pings again, it is told of the failure. */
     struct key given_up[GIVEN_UP_MAX];
+    bool was_unbegun[GIVEN_UP_MAX];
     unsigned given_up_count;
 };
