@@ -67,3 +67,55 @@ def test_no_file_includes_a_higher_folder():
                                      "tests/sim/libclient-simulation.so"])
 def test_the_tests_run_with_assertions(build, library):
     assert b"may_become(delivery, state)" in (build / library).read_bytes()
+
+
+# The folder, or for events the file, that writes each part of a path or a delivery.
+OWNERS = {"copies": "state/copies.h", "presence": "state/presence.h", "congestion": "transport/",
+          "caller": "transport/", "provider": "pool/", "capability": "deliveries/",
+          "watch": "deliveries/", "features": "feedback/", "outbox": "calls/"}
+# The fields that several folders write. Never add one: give it an owner instead.
+SHARED = {"delivery.mobility", "delivery.redirect", "delivery.retry", "delivery.state",
+          "path.long_retained", "path.outage", "path.retried", "path.users"}
+SETTERS = {"delivery_set_state": "delivery.state"}  # a call counts as its caller's write
+
+
+@pytest.fixture(name="writers", scope="module")
+def files_by_written_field():
+    """Such as {"path.users": {"transport/delivery.c"}}. A write to `path->a.b` counts for both."""
+    structs = ", ".join(f'"{name}"' for name in ("path", "delivery", *OWNERS))
+    field = (f'memberExpr(member(fieldDecl(hasParent(recordDecl(hasAnyName({structs}))'
+             '.bind("struct"))).bind("field")))')
+    inner = f"memberExpr(unless(isArrow()), hasObjectExpression(ignoringParenImpCasts({field})))"
+    target = f"ignoringParenImpCasts(eachOf({field}, {inner}))"
+    write = (f"expr(anyOf(binaryOperator(isAssignmentOperator(), hasLHS({target})), "
+             f'unaryOperator(hasAnyOperatorName("++", "--"), hasUnaryOperand({target}))))')
+    sources = sorted(SOURCES.glob("protocol/**/*.c"))
+    found = subprocess.check_output(
+        ["clang-query", "-c", "set output diag", "-c", f"match {write}", *sources, "--",
+         "-std=c11", "-D_GNU_SOURCE", f"-I{SOURCES}"], text=True)
+    writers = {}
+    for match in found.split("Match #")[1:]:
+        places = {name: (path, source[:len(marks.rstrip())]) for path, name, source, marks in
+                  re.findall(r'(?m)^(\S+):\d+:\d+: note: "(\w+)" binds here\n(.*)\n(.*)', match)}
+        struct = re.search(r"struct (\w+)", places["struct"][1])[1]
+        name = re.findall(r"\w+", places["field"][1].partition("[")[0])[-1]
+        file = places["root"][0].rpartition("protocol/")[2]
+        writers.setdefault(f"{struct}.{name}", set()).add(file)
+    for setter, name in SETTERS.items():
+        writers[name] |= {path.relative_to(SOURCES / "protocol").as_posix() for path in sources
+                          if f"{setter}(" in path.read_text()}
+    return writers
+
+
+@pytest.mark.slow
+def test_no_more_fields_are_written_by_several_folders(writers):
+    assert {field for field, files in writers.items()
+            if len({file.partition("/")[0] for file in files}) > 1} == SHARED
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("struct", OWNERS)
+def test_only_its_owner_writes_a_part(writers, struct):
+    files = {file for field, files in writers.items() if field.startswith(f"{struct}.")
+             for file in files}
+    assert files and {file for file in files if not file.startswith(OWNERS[struct])} == set()
