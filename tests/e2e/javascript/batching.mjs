@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A program that changes its destination with each message. It needs a network namespace of its own.
+// A program that changes its destination with each message. It needs its own network namespace.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";

@@ -63,7 +63,9 @@ PROTOTYPES = {
     "next_gathered": (c_int, P, TIME, P), "ph_core_finish": (None, P, TIME, TIME),
     "send_with_receipt": (TIME, P, P, P, SIZE, P, TIME, TIME), "ph_wait_for": (Address, Address),
     "next_event_delivered": (c_int, P), "stream_delivered": (c_int, P, TIME),
-    "serve_a_binding": (None, P),
+    "copies_field": (ctypes.c_int64, P, TIME, TIME, c_char_p),
+    "presence_field": (ctypes.c_int64, P, c_char_p, c_char_p),
+    "ph_core_next_gathered": (c_bool, P, TIME, P), "serve_a_binding": (None, P),
     "first_train_of": (c_uint, P, SIZE), "has_ended": (c_bool, P),
     "first_shared_train_of": (SIZE, P, SIZE, c_bool, P), "indexed_deliveries_of": (SIZE, P),
     "offer_sharing": (None, P), "siphash_of": (c_uint64, P, c_uint64),
@@ -171,11 +173,13 @@ class CCore:
             yield bytes(each.provider), *(("ok", self._read(each.answer)) if each.error == OK else
                                           (name_of(each.error), DELIVERED[delivered]))
             self.c.ph_free(each.answer)
+        assert not self.c.ph_core_next_gathered(self.core, ticket, byref(each))
 
     def _end(self, call, error, answer, delivered):
         del self.requests[call.handle]
         if error != OK:
             name = name_of(error)
+            assert self.c.ph_may_have_arrived(error) or not call.begun, f"{call} has arrived"
             if name == "Failed":
                 text, headers = self._read(answer)
                 assert ("unbegun" in headers) == (DELIVERED[delivered] is False)

@@ -6,6 +6,7 @@
 #include "tools/client/c/protocol/core.h"
 #include "tools/client/c/protocol/redial.h"
 #include "tools/client/c/protocol/transport/gso.h"
+#include "tools/client/c/protocol/transport/transport.h"
 
 uint64_t siphash_of(const uint64_t key[2], uint64_t word) {
     return siphash_word(key, word);
@@ -106,6 +107,27 @@ int next_gathered(ph_core* core, uint64_t ticket, ph_gathered* result) {
     }
     *result = (ph_gathered){taken.detail.key.from, taken.event.error, taken.event.message};
     return (int)delivered_of(&taken);
+}
+
+#define FIELD(field) (strcmp(name, #field) == 0 ? (int64_t)it->field : 0)
+
+int64_t copies_field(ph_core* core, uint64_t conversation, uint64_t number, const char* name) {
+    const struct delivery* const delivery = delivery_find(core, conversation, number, NULL);
+    if (delivery == NULL) {
+        return -1;
+    }
+    const struct copies* const it = &delivery->copies;
+    return FIELD(is_whole) + FIELD(limited) + FIELD(maybe_elsewhere) + FIELD(open) +
+           FIELD(first_at);
+}
+
+int64_t presence_field(ph_core* core, const ph_id* peer, const char* name) {
+    const struct path* const path = path_find(core, peer);
+    if (path == NULL) {
+        return -1;
+    }
+    const struct presence* const it = &path->presence;
+    return FIELD(heard_at) + FIELD(is_closing) + FIELD(gone) + FIELD(troubled_at);
 }
 
 /* How many of these datagrams leave in the first train. */

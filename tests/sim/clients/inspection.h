@@ -35,6 +35,10 @@ int next_event_delivered(const ph_core* core);
 int stream_delivered(const ph_core* core, uint64_t ticket);
 /* Also does what ph_core_next_gathered() does. -1: there is no result. */
 int next_gathered(ph_core* core, uint64_t ticket, ph_gathered* result);
+/* Return a field of `struct copies` or `struct presence` by its name; -1: no such message or peer.
+ */
+int64_t copies_field(ph_core* core, uint64_t conversation, uint64_t number, const char* name);
+int64_t presence_field(ph_core* core, const ph_id* peer, const char* name);
 uint64_t siphash_of(const uint64_t key[2], uint64_t word);
 /* The functions of protocol/redial.h. `redial` has 128 bytes. */
 int connection_step(void* redial, ph_core* core, unsigned router, uint64_t* due);

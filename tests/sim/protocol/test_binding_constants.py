@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The constants that the Python and JavaScript packages copy from the C headers have their values."""
+"""The constants that the Python and JavaScript packages copy from the C headers are right."""
 import ctypes
 import re
 

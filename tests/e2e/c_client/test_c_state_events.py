@@ -4,14 +4,14 @@ import pathlib
 import re
 import subprocess
 
-from testkit.c_programs import CLIENT, compile_c
+from testkit.c_programs import CLIENT, program_of
 
 TABLE = pathlib.Path(__file__).with_name("state_events.c")
 
 
-def test_each_row_of_the_table(tmp_path):
-    compile_c(tmp_path / "table", TABLE)
-    table = subprocess.run([tmp_path / "table"], capture_output=True, text=True, check=False)
+def test_each_row_of_the_table(build):
+    table = subprocess.run([program_of("state_events", build)], capture_output=True, text=True,
+                           check=False)
     assert (table.stdout, table.returncode) == ("", 0)
 
 

@@ -3,8 +3,8 @@
  * state after it. Prints the rows that fail. */
 #include <stdio.h>
 
-#include "protocol/state/copies.h"
-#include "protocol/state/presence.h"
+#include "tools/client/c/protocol/state/copies.h"
+#include "tools/client/c/protocol/state/presence.h"
 
 #define LIST(...) \
     { __VA_ARGS__ }
