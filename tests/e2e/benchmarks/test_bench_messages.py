@@ -245,7 +245,7 @@ def test_a_bound_is_for_the_own_figure_and_other_systems_have_columns():
              *table.results(named["overload"], turns("of_highest", 0.45), {}, {})]
     assert [line.split(" | ", 1)[1] for line in
             table.markdown("", "nats", {"valkey": "Valkey 9"}, lines).splitlines()[2:]] == [
-        "40.0 ms | 4.00 ms | 0.10 | at most 50 ms | met | 900 us |",
+        "40.0 ms | 4.00 ms | 0.10 | at most 15 ms | missed | 900 us |",
         "45.0 % |  |  | at least 90 % | missed |  |"]
 
 

@@ -121,7 +121,7 @@ def test_every_row_is_published_with_defeats_and_losses(bench):
     assert sum(blocks[name].count("\n") - 1 for name in ("latency", "throughput")) \
         + blocks["pools"].count("slow workers") == \
         sum(len(message_tables.ROWS[name].lines) for name in message_tables.PUBLISHED)
-    assert "Of 25 comparisons, Posthaste wins 21 and NATS wins 3, with 1 tie." in blocks["nats"]
+    assert "Of 26 comparisons, Posthaste wins 22 and NATS wins 3, with 1 tie." in blocks["nats"]
     assert "(90.0–110) | 115 µs (105–125) | 200 µs (190–210) | tie |" in blocks["latency"]
     assert "copies delivered | 1.00 M/s (1.00–1.00); 3 lost |" in blocks["throughput"]
     assert "| 9.00 Mpps | 4.50 µs | 27.0 µs | 9.0 frames | 0.002% |" in blocks["load"]
@@ -173,7 +173,7 @@ def test_a_run_resumes_and_repeats_only_outdated_steps(bench, monkeypatch):
     bench.measure()
     assert bench.ran == ["messages-node"]
     bench.measure("--seconds=2", "--skip=64k")
-    assert bench.ran == [*FORWARDING_STEPS[:-2], "messages-request"]
+    assert bench.ran == [*FORWARDING_STEPS[:-2], "messages-names-50"]
     monkeypatch.setattr(steps, "digest", lambda program: "rebuilt")
     assert list(bench.measure().steps) == bench.ran
 
