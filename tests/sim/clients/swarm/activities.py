@@ -20,7 +20,7 @@ Receiver = structure(datagram=OnDatagram, refusal=OnRefusal, context=c_void_p)
 
 class Query:
     """A question to the router, which CCore ends like a call."""
-    is_request, gathers = True, False
+    is_request, gathers, begun = True, False, ()
 
     def __init__(self, process, function, about):
         self.data = self.error = None
