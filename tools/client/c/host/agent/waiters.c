@@ -11,6 +11,7 @@ void waiter_add(ph_agent* agent, struct waiter* waiter) {
     agent->waiters = waiter;
     if (waiter->topic == FOR_MESSAGE) { /* a waiting ph_receive() is capacity for one request */
         ++agent->core->slots.count;
+        agent->core->slots.counts_waiters = true;
         agent->core->slots.is_stalled = false;
     }
     /* `alarm_at` is not reset when a wait ends early. The next calls usually have later deadlines,
