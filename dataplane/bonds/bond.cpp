@@ -112,6 +112,7 @@ Bond::Done Bond::open_member(const std::string& device) {
     const DeviceString parsed(device);
     member.shown = {.name = interface_of(parsed).value_or(parsed.name()), .device = device};
     member.on_interface = interface_of(parsed).has_value();
+    member.is_preferred = parsed.name() == preferred_;
     if (model_ == nullptr) {
         model_ = member.port;
         options_.mac = model_->mac();
@@ -202,9 +203,6 @@ Bond::Done Bond::hand_to_driver(Member& member) {
 // only sets the receive filters again.
 Bond::Done Bond::take_from_driver(Member& member) const {
     const DeviceString device(member.shown.device);
-    if (device.name() == preferred_) {
-        device_.prefer(member.port->ethdev());
-    }
     // The bonding driver has capped a kernel interface's MTU at 1500; restore it.
     return member.port->start().and_then([&] { return set_interface_mtu(device, options_.mtu); });
 }
@@ -214,7 +212,27 @@ bool Bond::can_work(const Member& member) noexcept {
            (!member.on_interface || !member.port->started() || member.port->link_up());
 }
 
+// The bonding driver fails back to its preferred member. That must be the configured one, or else
+// the active one, so that a returning link causes no second failover.
+void Bond::update_preference() noexcept {
+    if (is_lacp() || std::ranges::any_of(members_, &Member::busy)) {
+        return;
+    }
+    auto wanted = std::ranges::find_if(
+        members_, [](const auto& member) { return member->joined && member->is_preferred; });
+    if (wanted == members_.end()) {
+        wanted = std::ranges::find_if(members_, [this](const auto& member) {
+            return member->joined &&
+                   device_.status_of(member->port->ethdev()).state == MemberState::active;
+        });
+    }
+    if (wanted != members_.end() && (*wanted)->port->ethdev() != device_.preferred()) {
+        device_.prefer((*wanted)->port->ethdev());
+    }
+}
+
 void Bond::refresh() noexcept {
+    update_preference();
     std::uint16_t mtu = options_.mtu;
     for (const auto& member : members_) {
         MemberStatus status;

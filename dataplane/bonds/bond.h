@@ -131,6 +131,7 @@ class Bond {
         PortStats stats;            // last values read from the driver
         Xstats xstats;              // last values read from the driver
         bool on_interface = false;  // has a kernel interface; DPDK does not see its link state
+        bool is_preferred = false;  // named by BondOptions::preferred
         bool joined = false;
         bool busy = false;  // a MemberStep is in progress: only run() may use `port` and `hooks`
         std::uint64_t retry_at_ms = 0;
@@ -143,6 +144,7 @@ class Bond {
     [[nodiscard]] Done hand_to_driver(Member& member);
     [[nodiscard]] Done take_from_driver(Member& member) const;
     [[nodiscard]] static bool can_work(const Member& member) noexcept;
+    void update_preference() noexcept;
 
     PortOptions options_;
     const std::string preferred_;

@@ -177,6 +177,7 @@ void BondDevice::remove(std::uint16_t member) {
         }
         prefer(next);
     }
+    preferred_ = kNoEthdev;
     // Silence the log: the driver tries to free the member's queues, which ethdev rightly refuses
     // for a running device, with an error message.
     const int level = rte_log_get_level(static_cast<std::uint32_t>(rte_eth_dev_logtype));
@@ -186,7 +187,8 @@ void BondDevice::remove(std::uint16_t member) {
                             static_cast<std::uint32_t>(level));
 }
 
-void BondDevice::prefer(std::uint16_t member) const {
+void BondDevice::prefer(std::uint16_t member) noexcept {
+    preferred_ = member;
     (void)rte_eth_bond_primary_set(ethdev_, member);
 }
 

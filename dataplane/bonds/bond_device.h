@@ -3,7 +3,7 @@
 // by their ethdev port numbers.
 //
 // add() and remove() may wait for a member's driver. One thread at a time calls them. The control
-// thread may call the const functions meanwhile, and lcores may use the bond.
+// thread may call status_of() meanwhile, and lcores may use the bond.
 #pragma once
 
 #include <atomic>
@@ -47,7 +47,11 @@ class BondDevice {
     // The member keeps running, since lcores may use it until the next RCU grace period.
     void remove(std::uint16_t member);
     // In active-backup mode, makes `member` the active member whenever it has a link.
-    void prefer(std::uint16_t member) const;
+    // The driver cannot revoke a preference, only replace it. remove() replaces it too.
+    void prefer(std::uint16_t member) noexcept;
+
+    // The member that prefer() has named since the last removal, or kNoEthdev.
+    [[nodiscard]] std::uint16_t preferred() const noexcept { return preferred_; }
 
     // `member` must have been added.
     [[nodiscard]] MemberStatus status_of(std::uint16_t member) const noexcept;
@@ -64,6 +68,7 @@ class BondDevice {
     const BondSettings settings_;
     std::string name_;
     std::uint16_t ethdev_ = kNoEthdev;
+    std::uint16_t preferred_ = kNoEthdev;
     std::atomic<std::uint64_t> members_{0};  // bitmask of ethdev port numbers; read by lcores
     QueueHooks hooks_;
 };
