@@ -55,22 +55,26 @@ unsigned pci_id(const fs::path& file) {
 }
 
 // The kernel modules through which this release of DPDK can use the NIC, the best first.
-std::vector<std::string> usable_modules(const fs::path& card) {
+std::vector<std::string> usable_modules(const fs::path& card, const DeviceString& device) {
     const DriverTraits* const row =
         driver_of_card(pci_id(card / "vendor"), pci_id(card / "device"));
     const DpdkRelease since = row == nullptr ? 0 : row->cards.any_module_since;
-    const bool limited = row != nullptr && (since == 0 || dpdk_release() < since);
+    const bool polls = since != 0 && dpdk_release() >= since &&
+                       device.value(row->cards.polling_argument).value_or("0") != "0";
+    const bool limited = row != nullptr && !polls;
     std::istringstream words{std::string(modules_of(limited ? row->cards : Cards{}))};
     return {std::istream_iterator<std::string>(words), {}};
 }
 
-std::expected<void, std::string> check_card(const std::string& address, const fs::path& devices) {
+std::expected<void, std::string> check_card(const std::string& address,
+                                            const DeviceString& device,
+                                            const fs::path& devices) {
     std::error_code error;
     if (!fs::exists(devices / address, error)) {
         return std::unexpected("there is no PCI device " + address);
     }
     const std::string driver = fs::read_symlink(devices / address / "driver", error).filename();
-    const std::vector<std::string> modules = usable_modules(devices / address);
+    const std::vector<std::string> modules = usable_modules(devices / address, device);
     if (std::ranges::count(modules, driver) > 0) {
         return {};
     }
@@ -97,7 +101,7 @@ std::expected<void, std::string> check_driver(const DeviceString& device,
         cards.push_back(device.name());
     }
     for (const std::string& address : cards) {
-        if (auto found = check_card(address, pci_devices); !found) {
+        if (auto found = check_card(address, device, pci_devices); !found) {
             return found;
         }
     }

@@ -39,14 +39,17 @@ TEST(driver_check, a_card_must_exist_and_be_left_to_dpdk) {
               "there is no PCI device 0000:03:00.2");
 }
 
-std::string problem_of_card(const char* vendor, const char* device, const char* module) {
+std::string problem_of_card(const char* vendor,
+                            const char* device,
+                            const char* module,
+                            const std::string& arguments = "") {
     const support::ScratchDirectory devices;
     const fs::path card = devices.path() / "0000:03:00.0";
     fs::create_directory(card);
     std::ofstream(card / "vendor") << vendor << '\n';
     std::ofstream(card / "device") << device << '\n';
     fs::create_symlink(fs::path("/sys/bus/pci/drivers") / module, card / "driver");
-    return problem("03:00.0", devices.path());
+    return problem(("03:00.0" + arguments).c_str(), devices.path());
 }
 
 TEST(driver_check, a_card_needs_a_module_that_its_driver_can_use) {
@@ -56,9 +59,15 @@ TEST(driver_check, a_card_needs_a_module_that_its_driver_can_use) {
               "PCI device 0000:03:00.0 is bound to uio_pci_generic, with which DPDK cannot use "
               "this NIC; bind it with: dpdk-devbind.py --bind=vfio-pci 0000:03:00.0, or without "
               "an IOMMU to igb_uio");
-    EXPECT_EQ(problem_of_card("0x1d0f", "0xec20", "uio_pci_generic").empty(),
-              dpdk_release() >= 2403)
-        << "ENA";
+}
+
+TEST(driver_check, ena_can_use_uio_pci_generic_only_if_it_polls_its_admin_queue) {
+    const auto works_with = [](const char* arguments) {
+        return problem_of_card("0x1d0f", "0xec20", "uio_pci_generic", arguments).empty();
+    };
+    EXPECT_FALSE(works_with(""));
+    EXPECT_FALSE(works_with(",control_path_poll_interval=0"));
+    EXPECT_EQ(works_with(",control_path_poll_interval=1000"), dpdk_release() >= 2403);
 }
 
 TEST(driver_check, a_connectx_card_stays_with_its_kernel_driver) {
