@@ -9,7 +9,7 @@ import pytest
 from benchmark import bench_messages, bench_report
 from benchmark.messages import rivals, rows, servers, table
 from benchmark.messages.turns import Turn
-from benchmark.report import forward_tables, markdown, message_tables, pages, plots, steps
+from benchmark.report import forward_tables, markdown, message_tables, pages, plots, steps, summary
 from benchmark.report.results import ReportError, Results, this_machine
 from e2e.benchmarks.commands import command
 from lab.laboratory import ROOT
@@ -127,6 +127,13 @@ def test_the_readme_has_one_table_with_wins_ties_and_losses(bench):
     assert this_machine()["cpu"] in " ".join(text.split())
     typed = markdown.BLOCK.sub("", text)
     assert not re.findall(r"\d ?(?:[nµm]s|Mpps|[kM]/s|×|%)", typed)
+
+
+def test_a_loss_in_the_readme_is_the_quotient_of_the_printed_figures():
+    ours, theirs = ([Turn(median_us=us)] for us in (308, 190))
+    result, = table.results(message_tables.ROWS["gate"], ours, {"": theirs}, {})
+    line = message_tables.Line(result.for_json(message_tables.NATS), None)
+    assert summary.message_outcome(line) == "1.62× worse"
 
 
 def test_every_row_is_published_with_defeats_and_losses(bench):

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Iterator
 
 from benchmark.report.markdown import counted, number, paragraph, table
-from benchmark.report.message_tables import NATS, lines_of, systems_of
+from benchmark.report.message_tables import NATS, Line, lines_of, systems_of
 from benchmark.report.results import Json, Run
 
 VECTORS = {16: "AVX-512 (16 frames per vector)", 8: "AVX2 (8 frames per vector)", 0: "no vectors"}
@@ -106,6 +106,15 @@ def outcome(ratio: float, is_tie: bool) -> str:
     return f"{text}, within noise" if is_tie else f"**{text}**" if ratio >= 1 else text
 
 
+def message_outcome(line: Line) -> str:
+    if (ratio := line.data["ratio"]) is None:
+        return ""
+    if ratio < 1:  # it is rounded down, so its inverse would be too large
+        low, high = sorted(line.data[side]["median"] for side in ("posthaste", NATS))
+        ratio = low / high
+    return outcome(ratio, line.data["tie"])
+
+
 def median_launch(run: Run, ratio: str) -> list[float]:
     """Both times and their ratio. All rows come from the launch with the median time of the request
     mix, because the speed of a virtual machine changes between launches."""
@@ -141,7 +150,7 @@ def overview(run: Run) -> str:
     rows = [*forwarding_overview(run), *(
         [title, line.cell("posthaste"),
          f"{'JetStream' if line.block() == 'pools' else 'NATS'}: {line.cell(NATS)}",
-         "" if line.data["ratio"] is None else outcome(line.data["ratio"], line.data["tie"])]
+         message_outcome(line)]
         for key, title in OVERVIEW_MESSAGES.items() if (line := lines.get(key)))]
     return table(["Workload", "Posthaste", "Compared with", "Result"], rows,
                  text_columns=(0,)) + "\n\n" + paragraph(
