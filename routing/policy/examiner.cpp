@@ -50,6 +50,11 @@ bool awaits_first_report(const Fragment& fragment) noexcept {
 // receiver does not ask for the missing ones: it has none of them, or only the router lacks them.
 // An extended sender repeats sooner, so it gets more tries.
 Fate after_stall(LongMessage& message, const Fragment& fragment, Fate or_else) noexcept {
+    // Such a sender retransmits a lost first fragment before any other, so the receiver has it.
+    // Further tries would look like losses, and reduce the sender's rate for all its messages.
+    if (message.ready == 0 && sender_can_resend(fragment.flags)) {
+        return Fate::begin_again;
+    }
     const bool is_extended = (fragment.flags & flag::extended) != 0;
     if (message.ready == message.count || ++message.stalls % (is_extended ? 4 : 2) != 0) {
         return or_else;

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What cores do about the verdicts of content policies, in virtual time."""
+import collections
 import contextlib
 import struct
 
@@ -277,6 +278,28 @@ def test_a_long_message_begins_again_after_each_reload(scene, text):
     assert scene.policies.errors[OVERLOADED] and len(counts) <= 4
     assert call.outcome == "ok"
     assert [taker for _, taker in call.begun] == [scene.scanner if text else scene.provider]
+
+
+@pytest.mark.parametrize("scenes", PAIRS[:1], indirect=True)
+def test_a_reload_costs_each_long_message_one_held_retransmission(scene):
+    """The router holds a last fragment until it has scanned the message. The sender counts each
+    held copy as a loss, which reduces its rate for all messages."""
+    far = scene.start("c", ["job"], delay=0.03)
+    scene.clock.run(1)
+    scene.seconds(far.id)
+    last_fragments = collections.Counter()
+
+    def count(frame):
+        if flags_of(frame) & FRAGMENT:
+            index, total = struct.unpack(">HH", dict(read_tlvs(frame[64:(frame[2] & 15) * 16]))[2])
+            last_fragments[frame[48:64], total] += index + 1 == total
+    scene.script.lose = count
+    calls = [scene.ask(far.id, 60_000) for _ in range(10)]
+    scene.clock.after(0.15, scene.policies.reload)
+    scene.settle()
+    assert {call.outcome for call in calls} == {"ok"}
+    assert scene.policies.errors[OVERLOADED] == len(calls)
+    assert max(last_fragments.values()) == 2
 
 
 def test_a_pack_that_must_be_divided_loses_only_the_message_that_matches(scene):
