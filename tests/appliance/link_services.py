@@ -29,6 +29,9 @@ class Unit:
     def shown(self, name: str) -> str:
         return self.systemctl(f"show --value --property {name}")
 
+    def reloads(self) -> bool:
+        return self.debian.shell(f"systemctl reload {self.unit}", check=False).returncode == 0
+
     def journal(self) -> str:
         return self.debian.output(f"journalctl --sync; journalctl -o cat --unit {self.unit}")
 
@@ -92,7 +95,7 @@ class LinkServices:
         for instance in self.instances:
             instance.systemctl("disable --now")
             print(instance.journal())
-        self.debian.shell("journalctl --rotate; journalctl --vacuum-size=1")
+        self.debian.shell(f"rm -f {FOLDER}/*.key; journalctl --rotate; journalctl --vacuum-size=1")
         self.router.stop()
         self.debian.space.ip("address", "del", f"{ROUTER}/32", "dev", "lo")
 

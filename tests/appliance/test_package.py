@@ -417,6 +417,32 @@ def test_a_reload_of_the_gate_takes_only_a_right_certificate(debian: Container,
     assert (gate.certificate(), gate.shown("MainPID")) == (renewed, pid)
 
 
+def test_a_reload_of_the_gate_fails_if_its_options_need_a_restart(debian: Container,
+                                                                  gate: GateService) -> None:
+    gate.issue()
+    debian.shell(code_blocks(MANUAL / "gate.md", "as-a-service")[0])
+    renewed, paths = gate.issue(), "CERT=/gate.pem\nKEY=/gate.key\n"
+    gate.settings.write_text(f"{gate.installed}{paths}ARGUMENTS=--client-ca /authority.pem\n")
+    assert not gate.reloads()
+    gate.await_line("gate.conf .* systemctl restart posthaste-gate")
+    gate.await_line("reloaded the certificates")
+    assert gate.certificate() == renewed
+    gate.settings.write_text(f"{gate.installed}{paths}")
+    assert gate.reloads(), "other paths need no restart"
+
+
+def test_a_reload_of_a_plain_gate_fails_with_a_certificate(gate: GateService) -> None:
+    gate.issue()
+    arguments = "ARGUMENTS=--listen 127.0.0.1:4748\n"
+    gate.settings.write_text(arguments)
+    gate.systemctl("start")
+    assert gate.reloads()
+    gate.settings.write_text(f"{arguments}CERT=/gate.pem\nKEY=/gate.key\n")
+    assert not gate.reloads()
+    gate.systemctl("restart")
+    assert gate.reloads()
+
+
 def test_the_gate_returns_after_a_crash_and_an_upgrade(debian: Container,
                                                        gate: GateService) -> None:
     certificate = gate.issue()
@@ -515,11 +541,29 @@ def test_a_second_instance_with_the_key_serves_while_the_first_drains(
         assert call_echo(session, "after") == "Echo: after"
 
 
-def test_a_reload_of_the_link_fails_with_a_wrong_line(
-        debian: Container, links: LinkServices, everything: Instance) -> None:
+def test_a_reload_of_the_link_fails_with_a_wrong_line(links: LinkServices,
+                                                      everything: Instance) -> None:
     links.list_ids("callers.txt", "typo")
-    assert debian.shell(f"systemctl reload {everything.unit}", check=False).returncode != 0
+    assert not everything.reloads()
     assert everything.shown("ActiveState") == "active"
+
+
+@pytest.mark.parametrize("file, change", [
+    ("caller.conf", "sed -i 's|--listen|--trust /etc/posthaste-link/servers.txt &|' caller.conf"),
+    ("caller.secret", "printf '%064d' 1 >caller.secret"),
+    ("caller.secret", "rm caller.secret"),
+    ("caller.key", "posthaste-link id --key-file caller.key")],
+    ids=["arguments", "secret", "no secret", "key"])
+def test_a_reload_of_the_link_fails_if_a_file_needs_a_restart(
+        debian: Container, links: LinkServices, file: str, change: str) -> None:
+    links.list_ids("servers.txt")
+    caller = links.start("caller", "connect test/web --listen 3001")
+    debian.shell(f"cd {FOLDER}; printf '\\n  # a comment\\n' >>caller.conf; touch caller.secret")
+    assert caller.reloads()
+    debian.shell(f"cd {FOLDER}; {change}")
+    assert not caller.reloads()
+    assert caller.await_line(rf"{FOLDER}/(\S+) .* systemctl restart {caller.unit}") == [file]
+    assert caller.shown("ActiveState") == "active"
 
 
 def test_a_link_asks_the_kernel_about_its_server(debian: Container, links: LinkServices) -> None:
