@@ -94,11 +94,11 @@ std::expected<std::unique_ptr<Cluster>, std::string> Cluster::open(const Cluster
     }
     auto members = open_member_sockets(socket_address(*config.address, config.port));
     if (!members) {
-        return std::unexpected(members.error());
+        return std::unexpected("cluster " + members.error());
     }
     auto routes = open_listener(socket_address(*config.address, config.route_port));
     if (!routes) {
-        return std::unexpected(routes.error());
+        return std::unexpected("cluster " + routes.error());
     }
     auto watch = Watch::open();
     if (!watch) {

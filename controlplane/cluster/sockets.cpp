@@ -45,7 +45,7 @@ Descriptor new_socket(int family, int type) {
 
 std::unexpected<std::string> failure(const SocketAddress& address, const char* what) {
     const int error = errno;
-    return std::unexpected("cluster address " + text_of(address) + ": " + what + ": " +
+    return std::unexpected("address " + text_of(address) + ": " + what + ": " +
                            std::strerror(error));
 }
 

@@ -204,7 +204,7 @@ def test_a_router_starts_without_its_http_address_and_takes_it_later(lab):
     router = lab.router("r", [QUIET_PORT, ("http", {"listen": HTTP[0]})], space)
     with space.entered(), socket.create_server(HTTP):
         assert "[http] listen = 127.0.0.1: another process" in router.run("--check").stderr
-        router.start().await_logged("warning no status page and no metrics")
+        router.start().await_logged("warning no status page and no metrics: address 127.0.0.1:9747")
     router.await_logged("status page and metrics: http://127.0.0.1:9747/")
     assert router.http("/readyz")[0] == 200
 
