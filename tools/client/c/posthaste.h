@@ -11,7 +11,7 @@
  *
  * This header declares the whole API. ph_agent has a socket and a thread, and may be used by
  * several threads. ph_core, below, is the protocol alone, for applications with their own sockets
- * and event loop. ph_sockets adds the sockets to a ph_core, but no thread.
+ * and event loop. ph_sockets adds the sockets to a ph_core; only name lookups use a thread.
  *
  * Signals. The library's threads block all signals. If a handler without SA_RESTART runs in a
  * thread that waits in a call, the call returns PH_INTERRUPTED or NULL, and errno is EINTR. With
