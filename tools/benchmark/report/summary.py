@@ -128,7 +128,7 @@ def headline(run: Run) -> str:
     return paragraph(
         f"**One core forwards {number(1e3 / own_ns)} million frames per second** among "
         f"{run.steps['forward']['options']['agents']:,} agents, {ratio:.2f}× the throughput of "
-        "DPDK's l3fwd ([measured](#results) without a physical NIC).")
+        "DPDK's l3fwd in exact-match mode ([measured](#results) without a physical NIC).")
 
 
 def forwarding_overview(run: Run) -> Iterator[list[str]]:
