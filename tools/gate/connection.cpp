@@ -271,7 +271,7 @@ void Connection::read_router() {
             follow(frame, now);
         }
         const std::size_t queued = socket_.queued();
-        if (!sources_->has_registered() && is_message) {  // for an earlier owner of the port
+        if (is_message && !sources_->receives(frame)) {
             ++common_.counters.dropped_stray;
         } else if (queued > (is_message ? common_.queues.limit_for(holder_, queued)
                                         : Queues::kConnectionBytes + 2 * kMessageBytes)) {

@@ -53,7 +53,7 @@ struct Counters {
     Direction to_client;
     std::uint64_t dropped_queue = 0;  // the client does not read
     std::uint64_t dropped_malformed = 0;
-    std::uint64_t dropped_stray = 0;  // the connection has no agent
+    std::uint64_t dropped_stray = 0;  // for no agent of the connection
     std::uint64_t opened = 0;
     std::uint64_t expired = 0;            // by --max-connection-age
     std::uint64_t refused_registers = 0;  // they are among dropped_source

@@ -17,6 +17,8 @@ gate_parts = declare_dependency(
       [
         '../../routing/base/address.cpp',
         '../../routing/base/text.cpp',
+        '../../routing/capability/capability_name.cpp',
+        '../../routing/capability/sha1.cpp',
         'addresses.cpp',
         'certificates.cpp',
         'client_socket.cpp',
@@ -24,6 +26,7 @@ gate_parts = declare_dependency(
         'frames.cpp',
         'gate.cpp',
         'monitor.cpp',
+        'offers.cpp',
         'port_quarantine.cpp',
         'registrations.cpp',
         'reports.cpp',

@@ -46,7 +46,17 @@ bool Sources::allows_register(std::span<const std::uint8_t> frame, link::Time no
         return false;
     }
     sources_[id].has_key = !in_payload(frame, routing::Tlv::public_key).empty();
+    offers_.add(frame);
     return true;
+}
+
+bool Sources::receives(FrameBytes message) const {
+    const routing::WireHeader& header = header_of(message);
+    if (routing::Addressing{header.addressing()} != routing::Addressing::agent) {
+        return has_registered_ && offers_.may_include(header.destination);
+    }
+    const auto found = sources_.find(header.destination);
+    return found != sources_.end() && found->second.was_owned;
 }
 
 // By the answer to its heartbeat, an agent learns that another process has taken its id.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Sources: the ids in whose names one connection may send. Pure.
+// Sources: the ids in whose names one connection may send and receive. Pure.
 //
 // A router takes all programs of a host for one sender, and the gate may be one host for all its
 // clients. So a connection gets an id only when the router has acknowledged its register.
@@ -11,6 +11,7 @@
 
 #include "tools/daemon/events.h"
 #include "tools/gate/frames.h"
+#include "tools/gate/offers.h"
 
 namespace posthaste::gate {
 
@@ -31,6 +32,9 @@ class Sources {
     [[nodiscard]] bool allows(std::span<const std::uint8_t> frame, link::Time now);
     // Learns from a whole frame of the router. True: its destination is a new id of the connection.
     [[nodiscard]] bool follow(std::span<const std::uint8_t> frame, link::Time now);
+
+    // False: the router's message is for an earlier owner of the connection's UDP port.
+    [[nodiscard]] bool receives(FrameBytes message) const;
 
     [[nodiscard]] bool is_owned(const routing::AgentId& id) const { return owners_.contains(id); }
 
@@ -58,6 +62,7 @@ class Sources {
 
     Owners& owners_;
     std::map<routing::AgentId, Source> sources_;  // for which it has sent a register
+    Offers offers_;
     bool has_registered_ = false;
 };
 

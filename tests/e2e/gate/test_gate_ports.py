@@ -6,6 +6,7 @@ import socket
 import pytest
 
 from lab.gate import Gate
+from lab.link import await_offers
 from lab.namespaces import wait_until
 from testkit.gate_ends import OTHER_HOST, GateHost, WebAgent, WebSocket
 
@@ -43,6 +44,28 @@ def test_a_port_is_reused_once_the_router_has_none_of_its_agents(host: GateHost)
     assert connect(host, gate, deregistered)
     assert not connect(host, gate, partly_moved)
     gate.await_line("no UDP port is free")
+
+
+def test_after_a_crash_a_client_gets_no_messages_for_the_former_owner_of_its_port(
+        host: GateHost) -> None:
+    sender, crashed = host.udp_agent(), host.gate("--router", OTHER_HOST, certificate=None)
+    former = WebAgent(sock=connect(host, crashed, 20_000))
+    former.register(capabilities=["private"], lease_ms=600_000)
+    crashed.kill()
+    host.space.sysctl(net__ipv4__ip_local_port_range="30000 40000")
+    gate = host.gate("--router", OTHER_HOST, certificate=None)
+    newcomer = WebAgent(sock=connect(host, gate, 20_000))
+    host.space.sysctl(net__ipv4__ip_local_port_range="30000 40000")
+    newcomer.register(capabilities=["plain", "weighted*5"])
+    await_offers(host.router)
+    sender.send(former.id, b"to its id")
+    sender.call("private", b"to its name")
+    sender.call("private", b"to all", to_all=True)
+    sender.send(newcomer.id, b"1")
+    sender.call("plain", b"2")
+    sender.call("weighted", b"3", to_all=True)
+    assert sorted(newcomer.receive().payload for _ in range(3)) == [b"1", b"2", b"3"]
+    assert gate.metric("dropped_frames_total", "no_agent") == 3
 
 
 def test_a_narrow_port_range_is_reported_at_start_up(host: GateHost) -> None:

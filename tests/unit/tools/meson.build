@@ -19,7 +19,11 @@ test(
 )
 test(
   'unit-gate',
-  executable('unit-gate', 'gate_registrations_test.cpp', dependencies: [gate_parts, gtest_main]),
+  executable(
+    'unit-gate',
+    ['gate_offers_test.cpp', 'gate_registrations_test.cpp'],
+    dependencies: [gate_parts, gtest_main],
+  ),
   suite: 'unit',
   protocol: 'gtest',
 )
