@@ -260,6 +260,9 @@ def test_the_manuals_memory_figures_are_those_of_check(build, tmp_path):
     derived = re.findall(r"`(\w+)`", re.search(r"\*\*and delete (.*?)\*\*", page, re.S)[1])
     rows = re.findall(r"^\| [\d,]+( \(file unchanged\))? \| ([\d,]+) \| ([\d,]+) MB", page, re.M)
     assert len(rows) == 3
+    release, percent = re.search(r"DPDK ([\d.]+) \(Debian.* up to (\d+)% more", page).groups()
+    is_that_release = run("pkg-config", "--modversion", "libdpdk").stdout.startswith(release)
+    excess = 0.01 if is_that_release else int(percent) / 100
     for unchanged, agents_max, megabytes in rows:
         text = (CONFIGS / "production.ini").read_text("utf-8")
         if not unchanged:
@@ -268,7 +271,7 @@ def test_the_manuals_memory_figures_are_those_of_check(build, tmp_path):
         ini.write_text(text, "utf-8")
         printed = run(program(build, "posthaste"), "--check", ini, "--elsewhere").stdout
         total = int(re.search(r"total +(\d+) MB", printed)[1])
-        assert total == pytest.approx(int(megabytes.replace(",", "")), rel=0.01), agents_max
+        assert -0.01 <= total / int(megabytes.replace(",", "")) - 1 <= excess, agents_max
 
 
 def test_the_production_example_has_no_security_gap(lab):
