@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "gossip/membership/stream_body.h"
 
+#include <utility>
+
 #include "gossip/membership/message_fields.h"
 
 namespace posthaste::gossip::membership {

@@ -10,6 +10,7 @@
 #include <bit>
 #include <cstdlib>
 #include <numeric>
+#include <utility>
 
 #include "routing/base/advise_hugepages.h"
 #include "routing/base/check.h"

@@ -37,6 +37,7 @@ POSTHASTE_AVX2 std::uint64_t sum_of_products_avx2(const std::uint8_t* bytes,
 #pragma GCC unroll 4
     for (std::size_t at = 0; at < steps * kDigestStep; at += kDigestStep) {
         const __m256i words =
+            // NOLINTNEXTLINE(bugprone-sizeof-expression): `at` counts bytes
             _mm256_add_epi32(load_256(bytes + at), load_256(key + at / sizeof *key));
         sums = _mm256_add_epi64(sums, _mm256_mul_epu32(words, _mm256_srli_epi64(words, 32)));
     }
