@@ -88,10 +88,9 @@ def test_an_empty_record_is_a_violation():
     assert [found.rule for found in judge(Record(pathlib.Path("none")), True)] == ["empty"]
 
 
-@pytest.mark.parametrize("sender", ["py-shared", "old-c-list"])
-def test_an_acknowledged_message_must_arrive_once(story, sender):
-    story.call(21.0, "ok", sender=sender)
-    story.call(22.0, "ok", ("c-list.0", 22.1), ("c-list.0", 22.2), sender=sender)
+def test_an_acknowledged_message_must_arrive_once(story):
+    story.call(21.0, "ok")
+    story.call(22.0, "ok", ("c-list.0", 22.1), ("c-list.0", 22.2))
     assert story.found() == ["lost", "twice"]
 
 
@@ -120,9 +119,7 @@ def test_a_request_may_fail_once_crashes_have_used_up_its_retries(story, retries
     assert story.found() == found
 
 
-def test_only_a_basic_subscriber_may_get_a_message_twice(story):
-    story.call(21.0, "sent", *2 * [("old-c-list.0", 21.1)], kind="all", to="a/earlier")
-    assert story.found() == []
+def test_a_subscriber_must_not_get_a_message_twice(story):
     story.publish(21.0, 21.1, 21.2)
     assert story.found() == ["twice"]
 
@@ -240,18 +237,16 @@ def test_a_receiver_that_restarts_may_lose_or_repeat_a_message_but_not_an_answer
     assert story.found() == ["lost"]
 
 
-@pytest.mark.parametrize("sender, expected", [("c-shared", ["twice"]), ("old-c-list", [])])
-def test_one_provider_begins_a_request_of_a_current_client(story, sender, expected):
-    story.call(21.0, "ok", ("c-list.0", 21.1), ("py-list.0", 21.2), sender=sender, kind="request",
-               to="a/work")
-    assert story.found() == expected
+def test_one_provider_begins_a_request(story):
+    story.call(21.0, "ok", ("c-list.0", 21.1), ("py-list.0", 21.2), sender="c-shared",
+               kind="request", to="a/work")
+    assert story.found() == ["twice"]
 
 
-@pytest.mark.parametrize("sender, conversation, expected", [
-    ("py-shared", 7, ["order"]), ("py-shared", 0, []), ("old-py-list", 7, [])])
-def test_a_conversation_of_current_clients_keeps_its_order(story, sender, conversation, expected):
-    story.call(21.0, "ok", ("c-list.0", 21.4), sender=sender, conversation=conversation)
-    story.call(21.1, "ok", ("c-list.0", 21.3), sender=sender, conversation=conversation)
+@pytest.mark.parametrize("conversation, expected", [(7, ["order"]), (0, [])])
+def test_a_conversation_keeps_its_order(story, conversation, expected):
+    story.call(21.0, "ok", ("c-list.0", 21.4), conversation=conversation)
+    story.call(21.1, "ok", ("c-list.0", 21.3), conversation=conversation)
     assert story.found() == expected
 
 
@@ -363,12 +358,15 @@ def test_a_call_ends_by_its_timeout(story):
     assert story.found() == ["hung", "hung"]
 
 
-@pytest.mark.parametrize("fault, name, expected", [
-    ("pause r1", "old-c-nat", ["ended"]), ("r1 lacks a secret", "py-nat", ["ended"]),
-    ("r1 lacks a secret", "old-c-nat", [])])
-def test_only_an_earlier_client_that_is_refused_may_end(fault, name, expected):
+@pytest.mark.parametrize("fault, name, is_open, expected", [
+    ("pause r1", "py-nat", False, ["ended"]), ("r1 lacks a secret", "py-nat", True, ["ended"]),
+    ("r1 lacks a secret", "c-nat", False, ["ended"]), ("r1 lacks a secret", "py-nat", False, [])])
+def test_an_agent_may_end_only_if_its_one_router_refuses_to_open_it(fault, name, is_open, expected):
     story = Story(fault)
-    story.record.add_line(f"{name}.0", 23.0, "end", "refused")
+    story.record.add_line(f"{name}.0", 22.0, "killed")
+    for word in ("opening", "open")[:1 + is_open]:
+        story.record.add_line(f"{name}.1", 22.5, word)
+    story.record.add_line(f"{name}.1", 23.0, "end", "refused")
     assert story.found() == expected
 
 
@@ -546,9 +544,8 @@ def test_no_check_warns_without_a_fault(fault, at, code, expected):
     ("mgmt r1 cut + NAT rebinding", set()), ("power cut of routers", set(NAMES)),
     ("fabric r1 cut + kill r2", set(NAMES)), ("fabric link r1-r3 + kill r2", set(NAMES)),
     ("mgmt r1 cut + stop r2", set()),
-    ("r3 lacks a secret", {name for name in NAMES if name.startswith("old-")}),
-    ("r1 lacks a secret + edge r1 cut",
-     {"py-shared", "c-shared", *(name for name in NAMES if name.startswith("old-"))})])
+    ("r3 lacks a secret", set()),
+    ("r1 lacks a secret + edge r1 cut", {"py-shared", "c-shared", "c-shared-nat"})])
 def test_the_model_knows_which_agents_have_no_working_way(fault, without):
     damages = [kind.damage for kind in plan_of(fault, 1, 1).kinds]
     assert {name for name, agent in AGENTS.items() if not has_way(agent, damages)} == without
@@ -575,7 +572,8 @@ def test_the_report_has_what_is_needed_to_trace_a_violation(story, tmp_path):
     (tmp_path / "r1.log").write_text("1970-01-01T01:00:05.000Z notice long before\n"
                                      "1970-01-01T01:00:20.700Z warning r2 has not answered\n")
     story.silence(FAULT, FAULT + 3.0)
-    story.call(21.0, "failed", to="old-c-list")
+    story.restart("c-spare", 21.2)
+    story.call(21.0, "failed", to="c-spare")
     story.record.add_event(FAULT + 2.0, "echo", FAULT, "a/link", "ok", "")
     report = Report(story.record, judge(story.record, True))
     assert [line.strip() for line in report.details()] == [
@@ -584,7 +582,7 @@ def test_the_report_has_what_is_needed_to_trace_a_violation(story, tmp_path):
         "2.5 s",
         "+0.70 r1 warning r2 has not answered",
         "again: tests/history/run.py --seed 5 --round 1 --fault 'kill r2'"]
-    assert "| kill r2 | 3.00 | 2.00 | 0 | 1 | 1 gap |" in report.faults_table()
+    assert "| kill r2 | 3.00 | 2.00 | 1 | 1 gap |" in report.faults_table()
     assert "where a working way exists, s | 3.00 | 2.5 |" in report.goals_table()
 
 

@@ -15,7 +15,6 @@ from collections.abc import Iterable, Mapping
 from lab import clock
 from lab.namespaces import Namespace, run
 from lab.site import R1, R2, R3, SHARED, Site, edge_address
-from testing import earlier_release
 from testkit.hosts import CLIENT
 
 from .workload import Workload
@@ -33,7 +32,7 @@ RATE_LIMITS = {"agent_messages_per_second": 20_000, "agent_bytes_per_second": 10
 
 @dataclasses.dataclass(frozen=True)
 class Agent:
-    name: str  # has the language and, for the earlier release, the word "old"
+    name: str  # begins with the language
     routers: tuple[str, ...]
     host: int
     capability: str = ""
@@ -41,12 +40,8 @@ class Agent:
     is_guest: bool = False  # it belongs to one fault
 
     @property
-    def current(self) -> bool:
-        return not self.name.startswith("old-")
-
-    @property
     def language(self) -> str:
-        return self.name.removeprefix("old-").partition("-")[0]
+        return self.name.partition("-")[0]
 
 
 @dataclasses.dataclass
@@ -80,14 +75,14 @@ AGENTS = {agent.name: agent for agent in (
     Agent("c-list", (R3, R1, R2), 2, "a/work"),
     Agent("py-list", (R2, R3, R1), 1, "a/work"),
     Agent("c-shared", (SHARED,), 2),
-    Agent("old-py-list", (R3, R2, R1), 2, "a/earlier"),
+    Agent("py-spare", (R3, R2, R1), 2, "a/spare"),
     Agent("c-nat", (R2, R1, R3), NAT, tenant="b"),
     Agent("py-moving", (R1, R2, R3), MOVING_HOSTS[0]),
-    Agent("old-c-list", (R1, R3, R2), 1, "a/earlier"),
-    Agent("old-py-shared", (SHARED,), 1, tenant="b"),
-    Agent("old-c-nat", (SHARED,), NAT),
+    Agent("c-spare", (R1, R3, R2), 1, "a/spare"),
+    Agent("py-shared-b", (SHARED,), 1, tenant="b"),
+    Agent("c-shared-nat", (SHARED,), NAT),
     Agent("py-nat", (SHARED,), NAT, tenant="c"),
-    Agent("old-py-nat", (R2, R1, R3), NAT),
+    Agent("py-list-nat", (R2, R1, R3), NAT),
 )}
 NAMES = list(AGENTS)
 # The two ends of each posthaste-link, by its name. The packets of b need a way back.
@@ -102,7 +97,7 @@ def pinged_by(name: str) -> list[str]:
 
 
 PINGED_PAIRS = [(sender, receiver) for sender in NAMES for receiver in pinged_by(sender)]
-ROSTER = Roster(AGENTS, PINGED_PAIRS, "c-list", "py-moving", ("c-shared", "old-py-shared"),
+ROSTER = Roster(AGENTS, PINGED_PAIRS, "c-list", "py-moving", ("c-shared", "py-shared-b"),
                 ACCEPTED)
 
 
@@ -117,21 +112,15 @@ def add_rules(site: Site) -> None:
             for tenant, others in ACCEPTED.items()})
 
 
-def compile_agents(build: pathlib.Path, folder: pathlib.Path) -> dict[tuple[str, bool], list[str]]:
-    """The command of an agent, by its language and by whether its client is today's."""
-    earlier = earlier_release.clients_of(folder / "earlier")
-    commands = {}
-    for current, client, library in ((True, CLIENT, build),
-                                     (False, earlier / "tools/client", earlier / "build-release")):
-        program, library = folder / f"c-agent-{current:d}", library / "tools/client/c"
-        run(*shlex.split(os.environ.get("CC", "cc")), "-D_GNU_SOURCE", "-pthread", "-o", program,
-            *([] if current else ["-DEARLIER_RELEASE"]), f"-I{client / 'c'}", f"-I{ROOT}",
-            SOURCES / "agent.c", library / "libposthaste.so.1", f"-Wl,-rpath,{library}")
-        commands["c", current] = [str(program)]
-        commands["py", current] = ["env", f"PYTHONPATH={client}",
-                                   f"POSTHASTE_LIBRARY={library / 'libposthaste.so.1'}",
-                                   sys.executable, "-B", str(SOURCES / "agent.py"), "asyncio"]
-    return commands
+def compile_agents(build: pathlib.Path, folder: pathlib.Path) -> dict[str, list[str]]:
+    """The command of an agent, by its language."""
+    program, library = folder / "c-agent", build / "tools/client/c/libposthaste.so.1"
+    run(*shlex.split(os.environ.get("CC", "cc")), "-D_GNU_SOURCE", "-pthread", "-o", program,
+        f"-I{CLIENT / 'c'}", f"-I{ROOT}", SOURCES / "agent.c", library,
+        f"-Wl,-rpath,{library.parent}")
+    return {"c": [str(program)],
+            "py": ["env", f"PYTHONPATH={CLIENT}", f"POSTHASTE_LIBRARY={library}",
+                   sys.executable, "-B", str(SOURCES / "agent.py"), "asyncio"]}
 
 
 class Processes(abc.ABC):
@@ -184,9 +173,9 @@ class RealProcesses(Processes):
         path = self._folder / f"{name}.{next(self._numbers)}.agent"
         script = pathlib.Path(self._site.lab.folder, f"{path.stem}.script")
         script.write_text(Workload({peer: ROSTER.id_of(peer) for peer in peers}, pinged,
-                                   agent.current, flushes=agent.language == "c").script())
+                                   flushes=agent.language == "c").script())
         command = self.space_of(self.hosts[name]).command(
-            *self._commands[agent.language, agent.current], "record", self.routers_of(agent),
+            *self._commands[agent.language], "record", self.routers_of(agent),
             "name", path.stem, "id", ROSTER.id_of(name), "key_file", self.key_file(name),
             "secret_file", self._site.secret_files[agent.tenant], "script", script,
             *(["offer", agent.capability] if agent.capability else []))

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from . import rules_delivery, rules_health, rules_links, rules_service
 from .faults import GAP_SECONDS, LINK_GAP_SECONDS
 from .record import Record, Round, Span
-from .rules_delivery import among_current, has_failed
+from .rules_delivery import has_failed
 from .rules_pubsub import PubSub, coverage
 from .rules_service import gaps_in_rounds, goal_of, round_of
 from .violation import Violation
@@ -103,7 +103,7 @@ class Report:
         for played in self.record.rounds:
             by_name[played.name].append(played.number)
         failures = collections.Counter(
-            (during.name, among_current(self.record, call)) for call in self.record.calls.values()
+            during.name for call in self.record.calls.values()
             if has_failed(call) and (during := self.record.round_at(call.begin)))
         slowest = {during.number: span
                    for span, *_ in sorted(self.record.echoes, key=lambda echo: echo.span.seconds)
@@ -114,10 +114,10 @@ class Report:
                                          for n in numbers for found in self.by_round.get(n, ()))
             rows.append((name, ", ".join(self._gap_text(self.longest.get(n)) for n in numbers),
                          ", ".join(self._gap_text(slowest.get(n)) for n in numbers),
-                         failures[name, True], failures[name, False],
+                         failures[name],
                          ", ".join(f"{count} {rule}" for rule, count in counts.items())))
         return table(("fault", "longest gap of each round, s", "slowest echo through a link, s",
-                      "failed calls: today's clients", "with an earlier one", "violations"), rows)
+                      "failed calls", "violations"), rows)
 
     def _gap_text(self, gap: Span | None) -> str:
         if gap is None:
@@ -137,8 +137,8 @@ class Report:
             ("acknowledged messages lost or given twice", counts["lost"] + counts["twice"], 0),
             ("agents that end, and pairs of agents that stay deaf",
              counts["ended"] + counts["deaf"], 0),
-            ("messages out of order (today's clients)", counts["order"], 0),
-            ('errors that say "not delivered" of a delivered message (today\'s clients)',
+            ("messages out of order", counts["order"], 0),
+            ('errors that say "not delivered" of a delivered message',
              counts["untrue"], 0),
             ("longest gap after one fault, where a working way exists, s", longest(GAP_SECONDS),
              GAP_SECONDS),

@@ -92,8 +92,7 @@ class Rounds:
         for _ in range(RESTARTS_MAX):
             if not self._restart_agents():
                 break
-        self._await(lambda: not any(call.begin < repaired and call.sender.agent.current
-                                    for call in self._record.open_calls))
+        self._await(lambda: not any(call.begin < repaired for call in self._record.open_calls))
         self._await(self._green, repaired + GREEN_SECONDS + 5.0 - self._clock.now())
 
     def _restart_agents(self) -> bool:

@@ -34,12 +34,6 @@ def steady(record: Record, to: str, span: Span) -> bool:
         if process.opened + KNOWN_SECONDS < span.begin and span.end < process.ended}
 
 
-def among_current(record: Record, call: Call) -> bool:
-    """Whether the caller and all possible receivers use today's clients."""
-    return call.sender.agent.current and all(
-        process.agent.current for process in record.processes_of(call.to))
-
-
 def explains_timeout(pauses: Iterable[Span], call: Call) -> bool:
     """Retransmissions back off, so a stall or outage can cost a call more time than it lasts."""
     return call.span.seconds - call.span.seconds_without(pauses) > call.timeout / 4
@@ -67,10 +61,9 @@ def twice(record: Record) -> Iterator[Violation]:
             continue
         counts = collections.Counter(arrival.process for arrival in call.arrivals)
         for process, count in counts.items():
-            # A basic subscriber cannot discard a copy, which two routers may send while it moves.
-            if count > 1 and (call.kind != "all" or process.agent.current):
+            if count > 1:
                 yield about(call, "twice", f"reached {process.name} twice")
-        if call.kind == "all" or not among_current(record, call):
+        if call.kind == "all":
             continue
         if not call.kind.endswith("send") and len(counts) > call.retries + 1:
             yield about(call, "twice", f"reached {len(counts)} processes, although its caller "
@@ -124,10 +117,10 @@ def untrue(record: Record) -> Iterator[Violation]:
 
 
 def conversations(record: Record) -> list[list[Call]]:
-    """The calls of each named conversation between today's clients, as they were made."""
+    """The calls of each named conversation, as they were made."""
     found: dict[tuple[Process, str, int], list[Call]] = collections.defaultdict(list)
     for call in record.calls.values():
-        if call.conversation and among_current(record, call):
+        if call.conversation:
             found[call.sender, call.to, call.conversation].append(call)
     return [sorted(calls, key=lambda call: call.number) for calls in found.values()]
 
@@ -164,7 +157,7 @@ def strayed(record: Record) -> Iterator[Violation]:
 def hung(record: Record) -> Iterator[Violation]:
     for call in record.calls.values():
         late = Span(call.begin + call.timeout, min(call.end, call.sender.ended, record.end))
-        if late.seconds > LATE_SECONDS and call.sender.agent.current and call.kind != "endless":
+        if late.seconds > LATE_SECONDS and call.kind != "endless":
             yield about(call, "hung", f"was still open {late.seconds:.1f} s after its timeout",
                         late.seconds - record.stalled(late) <= LATE_SECONDS)
 
@@ -221,7 +214,7 @@ def failed(record: Record) -> Iterator[Violation]:
     wayless, revoked = Outages(record), revocations(record)
     for call in record.calls.values():
         if (not has_failed(call) or call.sender.may_fail or call.kind in MEANT_TO_FAIL
-                or call.sender.closing <= call.end or not among_current(record, call)
+                or call.sender.closing <= call.end
                 or lacked_receiver(record, call) or used_up_retries(record, call)):
             continue
         ends = (call.sender.agent, *record.agents_of(call.to))

@@ -31,10 +31,9 @@ class Verdict(enum.Enum):
     SILENT = "lost silently"
     EXITED = "either end exited"
     UNKNOWN_OFFER = "offer unknown"
-    OLD_CLIENT = "older client"
 
 
-UNCHECKED = (Verdict.EXITED, Verdict.UNKNOWN_OFFER, Verdict.OLD_CLIENT)
+UNCHECKED = (Verdict.EXITED, Verdict.UNKNOWN_OFFER)
 
 
 def coverage(counts: Mapping[Verdict, int]) -> str:
@@ -147,7 +146,7 @@ class PubSub:
                     missing += [call] * (subscriber.opened < call.begin)
             if missing:
                 losses.append(self._loss(missing, subscriber, is_skipped=False))
-            for before, call in itertools.pairwise(received if subscriber.agent.current else ()):
+            for before, call in itertools.pairwise(received):
                 if places[call] < places[before]:
                     self.violations.append(
                         about(call, "order", f"reached {subscriber.name} before {before.label}"))
@@ -185,8 +184,6 @@ class PubSub:
     def _excuse(self, call: Call, subscriber: Process, is_skipped: bool) -> Verdict | None:
         """Why a missing message need not be counted, or cannot be checked."""
         publisher = call.sender
-        if not subscriber.agent.current:
-            return Verdict.OLD_CLIENT
         outages = self._outages.of(publisher) + self._outages.of(subscriber) + self._record.stalls
         if Span(subscriber.opened, call.begin).seconds_without(outages) < KNOWN_SECONDS:
             return Verdict.UNKNOWN_OFFER
@@ -237,7 +234,7 @@ class PubSub:
             during for during, each in damages(self._record) if sum(each, Damage()) != Damage()]
         outages += refusals_of(publisher) + refusals_of(subscriber)
         repairing = Span(call.begin, call.end + SETTLE_SECONDS)
-        return (subscriber.agent.current and span.end < min(publisher.ended, self._record.end)
+        return (span.end < min(publisher.ended, self._record.end)
                 and not any(each.overlaps(repairing) for each in outages))
 
     def _check_flushes(self, publisher: Process) -> None:

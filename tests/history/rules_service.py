@@ -82,14 +82,12 @@ def long_gaps(record: Record) -> Iterator[Violation]:
 
 
 def ended(record: Record) -> Iterator[Violation]:
-    """A client of the earlier release ends when a router refuses its secret, which is right.
-    So does any client that is still opening, if it has no other router."""
+    """An agent that is still opening may end when its only router refuses its secret."""
     refusing = [Span(span.begin, span.end + 1.0) for span, each in damages(record)
                 if any(damage.no_secret for damage in each)]
     for process in record.processes.values():
         span = Span(process.ended, process.ended)
-        persists = process.agent.current and (
-            process.opened < process.ended or len(process.agent.routers) > 1)
+        persists = process.opened < process.ended or len(process.agent.routers) > 1
         if (process.cause and not process.may_fail
                 and (persists or not any(map(span.overlaps, refusing)))):
             told = "".join(f"; before: {text}" for _, text in process.states[-1:])

@@ -24,7 +24,6 @@ from history.record import Record  # noqa: E402
 from history.report import Report, judge  # noqa: E402
 from history.rounds import record_run  # noqa: E402
 from history.schedule import SHORT_ROUNDS, Plan, plan_of, plans_of  # noqa: E402
-from testing.earlier_release import MissingCommit  # noqa: E402
 
 KEPT, VIOLATED, NOT_RUN, UNDECIDED = range(4)
 STATUSES = """status: 0 all rules are kept, 1 violations, 2 it cannot run, 3 no violation but
@@ -118,7 +117,7 @@ def main() -> int:
         folder = new_folder(options)
         record_run(options.build, folder, options.seed, plans, options.seconds, options.rack,
                    options.sockets)
-    except (MissingCommit, FileNotFoundError) as error:
+    except FileNotFoundError as error:
         print(f"history: {error}", file=sys.stderr)
         return NOT_RUN
     except KeyboardInterrupt:

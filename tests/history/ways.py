@@ -36,26 +36,23 @@ class Damage:
 
 
 def has_way(agent: Agent, damages: Sequence[Damage], routers: int = ROSTER.routers) -> bool:
-    if agent.current and agent.tenant != REVOKED_TENANT:
+    if agent.tenant != REVOKED_TENANT:
         damages = [dataclasses.replace(damage, no_secret=()) for damage in damages]
-    return _has_way_throughout(agent.routers == (SHARED,), agent.current, tuple(damages), routers)
+    return _has_way_throughout(agent.routers == (SHARED,), tuple(damages), routers)
 
 
 @functools.cache
-def _has_way_throughout(shares: bool, current: bool, damages: tuple[Damage, ...],
-                        routers: int) -> bool:
+def _has_way_throughout(shares: bool, damages: tuple[Damage, ...], routers: int) -> bool:
     """The faults of a pair begin and end one after the other, so each subset must leave a way."""
-    return all(_has_way(shares, current, sum(subset, Damage()), ROUTERS[:routers])
+    return all(_has_way(shares, sum(subset, Damage()), ROUTERS[:routers])
                for count in range(1, len(damages) + 1)
                for subset in itertools.combinations(damages, count))
 
 
-def _has_way(shares: bool, current: bool, damage: Damage, routers: Sequence[int]) -> bool:
+def _has_way(shares: bool, damage: Damage, routers: Sequence[int]) -> bool:
     reached = [router for router in routers if router not in damage.down + damage.no_edge]
     serving = reached if len(reached) == 1 else [
         router for router in reached if any(damage.linked(router, other) for other in routers)]
     if shares:
         serving = serving[:1]
-    if damage.no_secret and not current:
-        return False
     return any(router not in damage.no_secret for router in serving)

@@ -19,7 +19,6 @@ def wait(verb: str, ms: int) -> str:
 class Workload:
     ids: dict[str, str]  # of the peers, by name
     pinged: list[str]
-    current: bool  # false: no streams and no bursts
     flushes: bool  # as in C: a send has no timeout, outcome or conversation of its own
 
     def script(self) -> str:
@@ -43,14 +42,13 @@ class Workload:
                 for size in (SHORT if pair % 4 else MEDIUM, SHORT):
                     yield self.call("send", self.pinged[pair % len(self.pinged)], size, 7)
                 yield wait("pause", CALL_MS)
-            if self.current:
-                yield from self.burst(turn)
+            yield from self.burst(turn)
             if self.flushes:
                 yield wait("flush", FLUSH_MS)
 
     def burst(self, turn: int) -> Iterator[str]:
         """Anycast and pub/sub messages without a pause, so that the client batches them."""
-        to = "a/earlier" if turn % 3 == 2 else "a/work"
+        to = "a/spare" if turn % 3 == 2 else "a/work"
         for place in range(BURST):
             kind = "forbidden-send" if turn % 5 == 0 and place == 3 else "send"
             yield self.call("send", to, SHORT, 0 if self.flushes else 9 * (turn % 2), kind)
@@ -61,13 +59,12 @@ class Workload:
         peers = list(self.ids)
         for turn in range(math.lcm(4, 13, len(peers))):
             kind = "stream" if turn % 4 == 1 else "request"
-            yield self.call(kind if self.current else "request", peers[turn % len(peers)],
-                            (LONG, MEDIUM, SHORT, SHORT)[turn % 4],
+            yield self.call(kind, peers[turn % len(peers)], (LONG, MEDIUM, SHORT, SHORT)[turn % 4],
                             kind="forbidden" if turn % 13 == 12 else kind)
             yield wait("pause", CALL_MS)
 
     def provider_calls(self) -> Iterator[str]:
         for turn in range(math.lcm(5, 7)):
-            yield self.call("request", "a/earlier" if turn % 5 == 4 else "a/work",
+            yield self.call("request", "a/spare" if turn % 5 == 4 else "a/work",
                             SHORT if turn % 7 else MEDIUM, turn % 5 % 4)
             yield wait("pause", CALL_MS)

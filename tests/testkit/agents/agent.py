@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The scripted agent in Python. README.md describes its arguments and its line protocol.
-
-It also runs with the packages of earlier releases, which lack some attributes."""
+"""The scripted agent in Python. README.md describes its arguments and its line protocol."""
 import asyncio
 import contextlib
 import inspect
@@ -99,7 +97,7 @@ def handle(message):
     if verb == "refuse":
         raise posthaste.Failed("not now", code="busy")
     if verb == "header":
-        say("header", "x" + getattr(message, "headers", {}).get("a", ""))
+        say("header", "x" + message.headers.get("a", ""))
     if verb == "interrupt":
         threading.Thread(target=lambda: (input(), agent.close())).start()
     if verb in ("count", "break", "close", "interrupt"):
@@ -111,8 +109,8 @@ def handle(message):
         return agent.withdraw(OFFER)
     if verb == "pause":
         input()
-    if headers := getattr(message, "headers", None):
-        message.reply_headers = headers
+    if message.headers:
+        message.reply_headers = message.headers
     return message.data
 
 
@@ -145,10 +143,10 @@ class Subscriber:
         owner.serve(OFFER, self.take if BLOCKING else self.take_in_loop)
 
     def take(self, message: posthaste.Message) -> None:
-        self.missed += getattr(message, "missed", 0)
+        self.missed += message.missed
         data = message.data
         if not data:
-            say("received", self.count, self.size, getattr(self.agent, "missed", 0))
+            say("received", self.count, self.size, self.agent.missed)
         elif data != numbered(self.missed + self.count, max(len(data), 8)):
             say("wrong", data[:20], self.count, self.missed)
         self.count, self.size = self.count + 1, self.size + len(data)
@@ -199,7 +197,7 @@ def say_outcome(outcome, source=None):
         name, arrived = type(outcome).__name__, getattr(outcome, "delivered", False) is not False
         words = [str(outcome).encode()]
     elif outcome is not None:
-        headers = getattr(outcome, "headers", {}).items()
+        headers = outcome.headers.items()
         source = outcome.source
         words = [outcome.data, *(text.encode() for header in headers for text in header)]
     words.insert(0, source.bytes if source else b"")

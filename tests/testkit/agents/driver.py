@@ -200,7 +200,7 @@ class Peer:
 
 
 class Agent(Peer):
-    """An agent in the role "echo" on one of two hosts. `checkout` selects an earlier release."""
+    """An agent in the role "echo" on one of two hosts. `checkout` selects the last release."""
 
     def __init__(self, hosts: TwoHosts, host: str, language: str,
                  checkout: pathlib.Path | None = None, **options: Any) -> None:
@@ -267,15 +267,11 @@ def programs_of(build: pathlib.Path, cache: pathlib.Path | None = None) -> dict[
 
 @functools.cache
 def compiled_with(headers: pathlib.Path, library: pathlib.Path) -> pathlib.Path:
-    header = (headers / "posthaste.h").read_text()
-    is_first_release = "ph_context" not in header
-    return compile_c(library.with_name("agent"), *["-DEARLIER_RELEASE"] * is_first_release,
-                     *["-DWITHOUT_OUTAGES"] * ("ph_agent_outages" not in header),
-                     HERE / "agent.c", library, headers=headers)
+    return compile_c(library.with_name("agent"), HERE / "agent.c", library, headers=headers)
 
 
 def earlier_programs_of(checkout: pathlib.Path) -> dict[str, list[object]]:
-    """The commands with the libraries of any release, from earlier_release.clients_of()."""
+    """The commands with the libraries of the last release, from the fixture earlier_clients."""
     client = checkout / "tools/client"
     library = checkout / "build-release/tools/client/c/libposthaste.so.1"
     env = ["env", f"LD_LIBRARY_PATH={library.parent}", f"POSTHASTE_LIBRARY={library}"]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Echo agents in a site, with the clients of this release and an earlier one."""
+"""Echo agents in a site, with the clients of this release and the last one."""
 import subprocess
 
 from lab.namespaces import wait_until

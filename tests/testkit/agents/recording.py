@@ -13,7 +13,6 @@ from lab import clock
 
 LONG, PART = 20_000, 1_000
 PADDING = bytes(ord("a") + (index + index // 251) % 26 for index in range(LONG))
-CURRENT = hasattr(posthaste.Agent, "stream")
 
 
 def say(*words: object) -> None:
@@ -32,9 +31,8 @@ class Recorder:
         self.numbers = itertools.count()
         self.tasks: set[asyncio.Task[None]] = set()
         agent.on_state = lambda state, error: say("state", state, error or "")
-        if CURRENT:
-            self.agent.on_missed = lambda missed: (
-                say("missed", self.agent.missed) if missed.messages else say("warned"))
+        agent.on_missed = lambda missed: (
+            say("missed", self.agent.missed) if missed.messages else say("warned"))
         if capability:
             self.agent.serve(capability, self.take)
 
@@ -69,10 +67,10 @@ class Recorder:
             say(data.decode())
             return b""
         say("got", label, "intact" if data == payload_of(label) else "damaged")
-        if CURRENT and message.missed:
+        if message.missed:
             say("missed", self.agent.missed)
             say("gap", label, message.missed)
-        while CURRENT and ":stream:" in label and len(data) > PART:
+        while ":stream:" in label and len(data) > PART:
             message.add_part(data[:PART])
             data = data[PART:]
         return data
