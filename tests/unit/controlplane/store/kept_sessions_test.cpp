@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <filesystem>
+#include <vector>
 
 #include "tests/support/hash_key.h"
 #include "tests/support/scratch_directory.h"
@@ -53,24 +54,22 @@ TEST_F(kept_sessions, are_taken_once_and_as_they_were) {
     EXPECT_EQ(take(), 0U);
 }
 
-TEST_F(kept_sessions, are_a_store_for_earlier_releases_while_they_are_few) {
-    add(1);
-    ASSERT_TRUE(keep_sessions(path_, before_, ports_));
-    EXPECT_EQ(agents_in(path_), std::vector{stored_agent(1)});
+TEST_F(kept_sessions, are_also_taken_from_a_file_in_the_format_of_a_store) {
+    const std::vector<StoreChange> agents{stored_agent(1)};
+    ASSERT_TRUE(StoreFile::open(path_).value()->write(agents));
+    std::filesystem::last_write_time(path_, std::filesystem::file_time_type::clock::now());
+    EXPECT_EQ(take(), 1U);
+    const routing::AgentRecord* const agent = after_.find_agent(support::numbered_id(1));
+    ASSERT_NE(agent, nullptr);
+    EXPECT_EQ(stored_from(after_, *agent, ports_), stored_agent(1));
+    EXPECT_FALSE(std::filesystem::exists(path_));
 }
 
-TEST_F(kept_sessions, are_a_stream_when_they_are_many_and_outlive_its_damaged_end) {
-    for (unsigned number = 0; number <= kKeptAsStoreMax; ++number) {
-        add(number, number == 1 ? kLeaseKeptMinMs - 1 : 30'000);
+TEST_F(kept_sessions, are_taken_up_to_the_damaged_end_of_the_file) {
+    constexpr unsigned kAgents = 10'000;  // half of the file has more than a block
+    for (unsigned number = 0; number < kAgents; ++number) {
+        add(number);
     }
-    ASSERT_TRUE(keep_sessions(path_, before_, ports_));
-    EXPECT_FALSE(StoreFile::open(path_));
-    EXPECT_EQ(take(), kKeptAsStoreMax);
-    const routing::AgentRecord* const agent = after_.find_agent(support::numbered_id(7));
-    ASSERT_NE(agent, nullptr);
-    EXPECT_EQ(stored_from(after_, *agent, ports_), stored_agent(7));
-
-    forget_sessions(after_);
     ASSERT_TRUE(keep_sessions(path_, before_, ports_));
     const auto written = std::filesystem::last_write_time(path_);
     std::filesystem::resize_file(path_, std::filesystem::file_size(path_) / 2);
