@@ -26,7 +26,7 @@ struct TraceMessage {
     // watch: the filter, and frames a second for each worker
     std::optional<routing::AgentId> agent{};
     std::optional<routing::AgentId> capability{};
-    std::string capability_name{};  // empty from a router of an earlier release
+    std::string capability_name{};  // empty unless the filter has a capability
     std::uint64_t rate = 0;
     // hop: frame_identity() and describe_hop()
     std::string frame{};

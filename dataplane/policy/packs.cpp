@@ -39,8 +39,7 @@ class PackVerdicts {
 
     void act() noexcept {
         const std::uint16_t flags = lane_.header().flags;
-        const bool is_of_feed =
-            (flags & routing::flag::extended) != 0 && (flags & routing::flag::part) != 0;
+        const bool is_of_feed = (flags & routing::flag::part) != 0;
         if (has_failed_) [[unlikely]] {
             lane_.refuse_after_failed_scan();
         } else if (stopped_ > 0 && routing::sender_can_resend(flags)) {

@@ -133,7 +133,8 @@ inline constexpr DropReason kDropReasons[] = {
      "The addressing mode or load balancing strategy is unknown."},
     {Drop::bad_tlv, "bad_tlv", ErrorCode::malformed, "A TLV runs past the header."},
     {Drop::bad_flags, "bad_flags", ErrorCode::malformed,
-     "The relayed flag is set on an edge port, or missing on a fabric port."},
+     "The relayed flag is set on an edge port or missing on a fabric port, or a message has "
+     "client flags without extended."},
     {Drop::hop_limit, "hop_limit", ErrorCode::hop_limit, "The hop limit was exceeded."},
     {Drop::lifetime, "lifetime", ErrorCode::lifetime,
      "The message lifetime has expired, or the frame was queued while the router stalled."},

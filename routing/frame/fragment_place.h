@@ -28,7 +28,6 @@ struct FragmentPlace {
             read_u16(value, 0) < read_u16(value, 2)) {
             index = read_u16(value, 0);
             count = read_u16(value, 2);
-            count_at = static_cast<std::uint16_t>(value.data() + sizeof index - all.data());
         }
     }
 
@@ -37,8 +36,7 @@ struct FragmentPlace {
 
     std::uint16_t index = 0;
     std::uint16_t count = 0;
-    std::uint16_t count_at = 0;  // its offset in the header
-    bool is_ambiguous = false;   // receivers may read the TLVs in different ways
+    bool is_ambiguous = false;  // receivers may read the TLVs in different ways
 };
 
 }  // namespace posthaste::routing

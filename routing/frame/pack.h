@@ -13,8 +13,7 @@
 namespace posthaste::routing {
 
 // Whether the frame is a pack of messages to a capability, on its way to one provider's id or to
-// all providers. Its addressing byte is invalid at routers that cannot search its records one by
-// one.
+// all providers.
 [[nodiscard]] inline bool is_provider_pack(const WireHeader& header) noexcept {
     constexpr std::uint8_t kProviderPack = 0x80;
     constexpr auto kToAll = static_cast<std::uint8_t>(Addressing::capability_all);
@@ -22,8 +21,7 @@ namespace posthaste::routing {
            (header.flags & flag::packed) != 0;
 }
 
-// Whether the frame repeats a message to all providers for one of them. Its addressing byte is
-// invalid at routers that do not apply the policies of a capability to frames for an id.
+// Whether the frame repeats a message to all providers for one of them.
 [[nodiscard]] inline bool is_repetition_for_provider(const WireHeader& header) noexcept {
     constexpr std::uint8_t kToProvider = 0x80;
     return header.addressing_strategy == kToProvider && (header.flags & flag::part) != 0;

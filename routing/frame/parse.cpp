@@ -2,6 +2,7 @@
 // parse_frame(): parses a frame layer by layer.
 #include <algorithm>
 
+#include "routing/frame/client_flags.h"
 #include "routing/frame/detour.h"
 #include "routing/frame/pack.h"
 #include "routing/frame/path_test.h"
@@ -109,6 +110,10 @@ POSTHASTE_HOT Drop check_header(const WireHeader& header,
     const std::uint16_t flags = header.flags;
     const bool relayed = (flags & flag::relayed) != 0;
     if (edge ? (flags & (flag::relayed | flag::redirected)) != 0 : !relayed) {
+        return Drop::bad_flags;
+    }
+    // Policies rely on how extended senders address and retransmit their fragments.
+    if (message && (flags & flag::extended) == 0 && (flags & flag::of_clients) != 0) {
         return Drop::bad_flags;
     }
     return header.hop_limit == 0 ? Drop::hop_limit : Drop::none;

@@ -16,7 +16,7 @@ namespace posthaste::routing {
 
 // Whether a library takes the headers off a message with these flags.
 [[nodiscard]] constexpr bool has_library_headers(std::uint16_t flags) noexcept {
-    constexpr std::uint16_t kNeeded = flag::extended | flag::acknowledge | flag::headers;
+    constexpr std::uint16_t kNeeded = flag::acknowledge | flag::headers;
     return (flags & (kNeeded | flag::packed)) == kNeeded;
 }
 

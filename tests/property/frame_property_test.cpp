@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "routing/frame/client_flags.h"
 #include "routing/frame/frame.h"
 #include "tests/support/drop_text.h"
 #include "tests/support/frame_builder.h"
@@ -67,6 +68,9 @@ FrameSpec any_spec() {
     spec.hop_limit = in_range(1, 256);
     spec.flags = static_cast<std::uint16_t>(*rc::gen::arbitrary<std::uint16_t>() &
                                             ~(flag::relayed | flag::redirected));
+    if ((spec.flags & flag::extended) == 0) {
+        spec.flags &= ~flag::of_clients;
+    }
     spec.lifetime_ms = *rc::gen::arbitrary<std::uint32_t>();
     spec.destination = any_id();
     spec.source = any_id();

@@ -40,7 +40,8 @@ namespace posthaste::test {
 [[nodiscard]] inline FrameSpec fragment_spec(
     std::uint64_t id, std::size_t index, std::size_t count, std::string_view text, int flags = 0) {
     FrameSpec spec = message_spec(id, text);
-    spec.flags = static_cast<std::uint16_t>(routing::flag::fragment | flags);
+    spec.flags =
+        static_cast<std::uint16_t>(routing::flag::extended | routing::flag::fragment | flags);
     spec.tlvs = {2, 4};
     for (const std::size_t number : {index, count}) {
         spec.tlvs.push_back(static_cast<std::uint8_t>(number >> 8));
@@ -158,8 +159,6 @@ class PolicyRouter : public CapabilityRouter {
                 const SeenFrame frame(bytes);
                 if (frame.header.type == static_cast<std::uint8_t>(routing::Type::error)) {
                     errors.push_back(frame);
-                } else if ((frame.header.flags & routing::flag::report) != 0) {
-                    reports.push_back(frame);
                 } else {
                     to->take(frame);
                 }
@@ -172,7 +171,6 @@ class PolicyRouter : public CapabilityRouter {
     JoiningReceiver scanner;
     JoiningReceiver mirror;
     std::vector<SeenFrame> errors;
-    std::vector<SeenFrame> reports;  // for the sender
 
   private:
     std::uint32_t now_ms_ = 1;

@@ -32,7 +32,7 @@ class ack_credit : public testing::Test {
     unsigned writes_for(unsigned frames) {
         FrameSpec spec;
         spec.destination = agent(kReceiver);
-        spec.flags = routing::flag::acknowledge;
+        spec.flags = routing::flag::extended | routing::flag::acknowledge;
         unsigned writes = 0;
         for (unsigned i = 0; i < frames; ++i) {
             const std::uint32_t before = credit();

@@ -31,9 +31,9 @@ class flags_in_errors : public ::testing::Test {
 
     // The flags of the error, beside those that it always has.
     unsigned reasons(FrameSpec spec, std::uint16_t port = kEdge) {
-        spec.flags |= routing::flag::want_error | 0x5000 | kOfClients;
+        spec.flags |= routing::flag::want_error;
         const FrameBytes plain = error_for(spec, port);
-        spec.flags |= 256;
+        spec.flags |= kAlways | kOfClients;
         FrameBytes extended = error_for(spec, port);
         if (plain.empty() || plain.size() != extended.size()) {
             return ~0U;

@@ -112,10 +112,11 @@ class RequestMix {
             spec.destination = agent(kSenders + random_() % kReceivers);
         }
         if (kind == Kind::ack) {
-            spec.flags = routing::flag::report;
+            spec.flags = routing::flag::extended | routing::flag::report;
             spec.payload.resize(kAckBytes);
         } else {
-            spec.flags = routing::flag::acknowledge | routing::flag::want_error;
+            spec.flags =
+                routing::flag::extended | routing::flag::acknowledge | routing::flag::want_error;
             spec.performative = kind == Kind::request ? routing::kRequest : routing::kInform;
             spec.payload.resize(kPayloadBytes);
             if (mix_ == Mix::crowded && kind == Kind::reply) {

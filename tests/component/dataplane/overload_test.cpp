@@ -16,8 +16,8 @@ constexpr std::uint8_t kLow = 0x10;
 constexpr std::uint8_t kNormal = 0x50;
 constexpr std::uint8_t kHigh = 0x80;
 constexpr std::uint8_t kCritical = 0xa0;
-constexpr std::uint16_t kAcknowledge = 64;
-constexpr std::uint16_t kReport = 128;
+constexpr std::uint16_t kAcknowledge = 256 | 64;  // both with the flag `extended`
+constexpr std::uint16_t kReport = 256 | 128;
 
 struct Polling {
     std::uint16_t burst;

@@ -127,7 +127,7 @@ TEST_F(policy_scans, a_batch_with_more_matches_than_a_result_holds_is_counted_wh
     for (const std::size_t records : {routing::ScanResult::kRulesMax, std::size_t{100}}) {
         use("secret", PolicyAction::count);
         FrameSpec spec = message_spec(1, packed(std::vector<std::string>(records, "secret")));
-        spec.flags = routing::flag::packed;
+        spec.flags = routing::flag::extended | routing::flag::packed;
         router.send(spec);
         EXPECT_EQ(router.set->sums(0).matched, records);
         EXPECT_EQ(router.set->hits(0), records);

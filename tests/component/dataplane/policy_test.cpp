@@ -9,6 +9,7 @@
 #include <string>
 
 #include "routing/capability/capability_name.h"
+#include "routing/frame/client_flags.h"
 #include "routing/policy/policy_set.h"
 #include "tests/support/capability_router.h"
 #include "tests/support/eal_fixture.h"
@@ -36,7 +37,7 @@ FrameSpec saying(std::string_view text, std::uint32_t receiver = kReceiver) {
 FrameSpec pack_saying(std::initializer_list<std::string_view> texts) {
     FrameSpec spec = saying("");
     spec.addressing_strategy = 0x80;
-    spec.flags = 32;
+    spec.flags = routing::flag::extended | routing::flag::packed;
     for (const std::string_view text : texts) {
         spec.payload.push_back(0x80);
         spec.payload.push_back(static_cast<std::uint8_t>(text.size()));
@@ -366,7 +367,7 @@ TEST_F(policy_stage, heartbeats_errors_and_registrations_are_not_looked_at) {
 TEST_F(policy_stage, a_fragment_is_looked_at_by_itself) {
     use({policy("word", PolicyAction::count)});
     FrameSpec spec = saying("a word");
-    spec.flags = routing::flag::fragment;
+    spec.flags = routing::flag::extended | routing::flag::fragment;
     arrive(spec);
     EXPECT_EQ(router.discard(kEdge), 1U);
     EXPECT_EQ(set->hits(0), 1U);

@@ -143,7 +143,7 @@ std::vector<FrameSpec> random_frames(RandomTraffic& traffic,
             expected.add(id + place, texts[place] = traffic.text(traffic.below(20)));
         }
         FrameSpec spec = message_spec(id, packed(texts));
-        spec.flags = routing::flag::packed;
+        spec.flags = routing::flag::extended | routing::flag::packed;
         return {spec};
     }
     const std::string data = traffic.text(2 + traffic.below(traffic.below(6) == 0 ? 400 : 30));
@@ -153,7 +153,7 @@ std::vector<FrameSpec> random_frames(RandomTraffic& traffic,
         payload += std::string("n\0v\0\0\4", 6);
     }
     expected.add(id, payload, has_headers ? data : "");
-    const int flags = has_headers ? routing::flag::headers : 0;
+    const int flags = has_headers ? routing::flag::extended | routing::flag::headers : 0;
     if (kind > 1) {
         return traffic.fragments(id, payload, flags);
     }

@@ -343,7 +343,7 @@ TEST(parse, ids_that_name_nobody_are_refused) {
 
 TEST(parse, only_a_pack_may_be_marked_for_a_provider) {
     FrameSpec spec;
-    spec.flags = 32;
+    spec.flags = 256 | 32;
     spec.addressing_strategy = 0x80;
     EXPECT_EQ(verdict(spec), Drop::none);
     spec.addressing_strategy = 0x82;
@@ -410,6 +410,28 @@ TEST(parse, relayed_frames_come_over_the_fabric_and_no_others_do) {
     spec.flags = flag::relayed | flag::redirected;
     EXPECT_EQ(verdict(spec, fabric_rules()), Drop::none);
     spec.flags = 0xfff0 | flag::want_error | flag::trace;  // unknown bits are no reason
+    EXPECT_EQ(verdict(spec), Drop::none);
+}
+
+TEST(parse, each_client_flag_of_a_message_needs_extended) {
+    for (unsigned bit = 4; bit < 16; ++bit) {
+        SCOPED_TRACE(bit);
+        const Drop alone = 1U << bit == 256 ? Drop::none : Drop::bad_flags;
+        FrameSpec spec;
+        spec.flags = static_cast<std::uint16_t>(1U << bit);
+        EXPECT_EQ(verdict(spec), alone);
+        spec.flags |= flag::relayed;
+        EXPECT_EQ(verdict(spec, fabric_rules()), alone);
+        spec.flags |= 256;
+        EXPECT_EQ(verdict(spec, fabric_rules()), Drop::none);
+    }
+}
+
+TEST(parse, a_gate_may_mark_the_register_of_a_raw_client) {
+    FrameSpec spec;
+    spec.type = Type::register_agent;
+    spec.destination = kRouterId;
+    spec.flags = 1'024;
     EXPECT_EQ(verdict(spec), Drop::none);
 }
 
