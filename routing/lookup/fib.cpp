@@ -112,7 +112,7 @@ bool Fib::allocate() {
         name, sizeof(FibEntry) * entry_count_, alignof(FibEntry), options_.socket));
     last_heard_ = allocate_slots();
     slot_entry_ = allocate_slots();
-    // Not in DPDK's heap, so that a `memory_mb` that was enough for earlier releases still is.
+    // Not in DPDK's heap: it does not count towards `memory_mb`.
     entry_slot_ = static_cast<std::uint32_t*>(std::calloc(entry_count_, sizeof *entry_slot_));
     if (entry_slot_ != nullptr) {
         advise_hugepages(entry_slot_, entry_count_ * sizeof *entry_slot_);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Routers of all releases must select the same provider for a conversation. The digests come from
-// this test, linked with the routing library of release 1.2.0.
+// All routers of a cluster must select the same provider for a conversation, also during a rolling
+// upgrade. The digests pin the selection of release 1.5.0.
 #include <gtest/gtest.h>
 
 #include <map>
