@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "dataplane/fast_path/heartbeats.h"
 
+#include <immintrin.h>
+
 #include <bit>
 
 #include "dataplane/stages/heartbeat.h"
@@ -13,23 +15,14 @@ namespace posthaste::dataplane {
 namespace {
 
 // Adds to the ones' complement `sum` the fixed message header, the UDP header, and the last eight
-// bytes of the IP addresses. In assembler, since g++ 12 stores each partial result of
-// _addcarry_u64().
-std::uint64_t add_headers(const std::uint8_t* message, std::uint64_t sum) noexcept {
-    asm("addq -16(%1), %0\n\t"
-        "adcq -8(%1), %0\n\t"
-        "adcq (%1), %0\n\t"
-        "adcq 8(%1), %0\n\t"
-        "adcq 16(%1), %0\n\t"
-        "adcq 24(%1), %0\n\t"
-        "adcq 32(%1), %0\n\t"
-        "adcq 40(%1), %0\n\t"
-        "adcq 48(%1), %0\n\t"
-        "adcq 56(%1), %0\n\t"
-        "adcq $0, %0"
-        : "+&r"(sum)
-        : "r"(message), "m"(*reinterpret_cast<const std::array<std::uint8_t, 80>*>(message - 16))
-        : "cc");
+// bytes of the IP addresses.
+std::uint64_t add_headers(const std::uint8_t* message, unsigned long long sum) noexcept {
+    unsigned char carry = 0;
+#pragma GCC unroll 10
+    for (int at = -16; at < int{routing::kHeaderBytesMin}; at += 8) {
+        carry = _addcarry_u64(carry, sum, routing::outer::load<std::uint64_t>(message + at), &sum);
+    }
+    _addcarry_u64(carry, sum, 0, &sum);
     return sum;
 }
 
@@ -76,22 +69,22 @@ std::uint32_t write_ack(std::uint8_t* frame,
     }
 
     // The first eight bytes of the ack's header, from the magic number to the hop limit.
-    constexpr std::uint64_t kStart = __builtin_bswap64(
-        std::uint64_t{routing::kMagic} << 48 |
-        std::uint64_t{routing::kVersion << 4 | routing::kHeaderBytesMin / 16} << 40 |
-        std::uint64_t(routing::Type::ack) << 32 | std::uint64_t(routing::Type::heartbeat) << 24 |
-        routing::kHopLimitDefault);
+    constexpr std::uint64_t kStart =
+        std::byteswap(std::uint64_t{routing::kMagic} << 48 |
+                      std::uint64_t{routing::kVersion << 4 | routing::kHeaderBytesMin / 16} << 40 |
+                      std::uint64_t(routing::Type::ack) << 32 |
+                      std::uint64_t(routing::Type::heartbeat) << 24 | routing::kHopLimitDefault);
     const std::uint64_t priority =
         routing::priority_of_ack(*reinterpret_cast<const WireHeader*>(message));
     outer::store(message, kStart | priority << 8 * offsetof(WireHeader, priority));
     outer::store(message + offsetof(WireHeader, flags),
-                 std::uint64_t{__builtin_bswap16(payload)} << 16);  // flags, length, lifetime
+                 std::uint64_t{std::byteswap(payload)} << 16);  // flags, length, lifetime
     outer::store(message + offsetof(WireHeader, destination),
                  routing::load_128(message + offsetof(WireHeader, source)));
     outer::store(message + offsetof(WireHeader, source), routing::kRouterId);
 
     std::uint8_t* const udp = message - outer::kUdpBytes;
-    const std::uint64_t length = __builtin_bswap16(udp_bytes);
+    const std::uint64_t length = std::byteswap(udp_bytes);
     outer::store(udp, std::rotl(outer::load<std::uint32_t>(udp), 16) | length << 32);
     const std::uint64_t sum =
         add_headers(message, beside_headers + outer::pseudo_tail_sum(udp_bytes));

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "routing/lookup/key_hash.h"
 
-#include <cpuid.h>
 #include <immintrin.h>
 #include <sys/random.h>
 
@@ -171,19 +170,9 @@ bool vaes_is_right() noexcept {
     return found == expected;
 }
 
-// Cached, since CPUID may take microseconds in a virtual machine.
 bool cpu_has_vaes() noexcept {
-    static const bool has = [] {
-        // clang 14 does not know "vaes". The avx2 check also tells that the system saves the
-        // registers.
-        unsigned a = 0;
-        unsigned b = 0;
-        unsigned c = 0;
-        unsigned d = 0;
-        return __builtin_cpu_supports("avx2") != 0 &&
-               __get_cpuid_count(7, 0, &a, &b, &c, &d) != 0 && (c & bit_VAES) != 0 &&
-               vaes_is_right();
-    }();
+    static const bool has = __builtin_cpu_supports("avx2") != 0 &&
+                            __builtin_cpu_supports("vaes") != 0 && vaes_is_right();
     return has;
 }
 
