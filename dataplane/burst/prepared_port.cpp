@@ -17,8 +17,8 @@ std::uint64_t mac_word(const routing::Mac& mac) noexcept {
 
 int common_bits(const routing::IpAddress& a, const routing::IpAddress& b) noexcept {
     const auto differ = [&](std::size_t at) {
-        return __builtin_bswap64(routing::outer::load<std::uint64_t>(&a.bytes[at]) ^
-                                 routing::outer::load<std::uint64_t>(&b.bytes[at]));
+        return std::byteswap(routing::outer::load<std::uint64_t>(&a.bytes[at]) ^
+                             routing::outer::load<std::uint64_t>(&b.bytes[at]));
     };
     return differ(0) != 0 ? std::countl_zero(differ(0)) : 64 + std::countl_zero(differ(8));
 }

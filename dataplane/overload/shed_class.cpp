@@ -5,6 +5,7 @@
 #include <smmintrin.h>
 
 #include <algorithm>
+#include <bit>
 
 #include "dataplane/trains/queue_room.h"
 #include "routing/frame/client_flags.h"
@@ -125,7 +126,7 @@ class UdpLayout {
         routing::outer::load<std::uint32_t>(payload) & 0xff00'ffffU;
     const auto is = [magic_and_type](routing::Type type) {
         return magic_and_type ==
-               (__builtin_bswap16(routing::kMagic) | static_cast<std::uint32_t>(type) << 24);
+               (std::byteswap(routing::kMagic) | static_cast<std::uint32_t>(type) << 24);
     };
     if (is(routing::Type::message)) [[likely]] {
         return true;

@@ -2,6 +2,8 @@
 // check_tags: drops heartbeats and messages that lack a valid authentication tag.
 #pragma once
 
+#include <bit>
+
 #include "dataplane/burst/burst.h"
 #include "dataplane/burst/forwarding_state.h"
 #include "routing/frame/outer_layout.h"
@@ -39,8 +41,7 @@ enum class TagDemand : std::uint8_t { none, verify, refused };
                                            const routing::SessionKey& key) noexcept {
     namespace outer = routing::outer;
     return key.udp_port != 0 &&
-           key.udp_port !=
-               __builtin_bswap16(outer::load<std::uint16_t>(message - outer::kUdpBytes));
+           key.udp_port != std::byteswap(outer::load<std::uint16_t>(message - outer::kUdpBytes));
 }
 
 // Heartbeats need a tag if the agent has a key or the port demands one. Messages need a tag on

@@ -4,6 +4,7 @@
 #include <rte_mbuf.h>
 
 #include <algorithm>
+#include <bit>
 
 #include "routing/base/check.h"
 #include "routing/frame/outer_layout.h"
@@ -16,7 +17,7 @@ namespace {
 // harmless: the `parse` stage drops such a frame later.
 unsigned vlan_of(const rte_mbuf& frame) noexcept {
     namespace outer = routing::outer;
-    const std::uint32_t tag = __builtin_bswap32(outer::load<std::uint32_t>(
+    const std::uint32_t tag = std::byteswap(outer::load<std::uint32_t>(
         rte_pktmbuf_mtod(&frame, const std::uint8_t*) + outer::kEthertype));
     return tag >> 16 == outer::kEthertypeTag ? tag & 0x0fff : 0;
 }

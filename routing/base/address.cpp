@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cstring>
+#include <format>
 
 namespace posthaste::routing {
 
@@ -15,19 +16,6 @@ namespace {
 
 constexpr std::size_t kMacTextBytes = 17;
 constexpr std::size_t kIpTextBytesMax = INET6_ADDRSTRLEN;  // with the terminating zero
-
-int hex_value(char digit) noexcept {
-    if (digit >= '0' && digit <= '9') {
-        return digit - '0';
-    }
-    if (digit >= 'a' && digit <= 'f') {
-        return digit - 'a' + 10;
-    }
-    if (digit >= 'A' && digit <= 'F') {
-        return digit - 'A' + 10;
-    }
-    return -1;
-}
 
 }  // namespace
 
@@ -37,24 +25,18 @@ std::optional<Mac> Mac::from_text(std::string_view text) noexcept {
     }
     Mac mac;
     for (std::size_t i = 0; i < mac.bytes.size(); ++i) {
-        const int high = hex_value(text[i * 3]);
-        const int low = hex_value(text[i * 3 + 1]);
-        const bool last = i + 1 == mac.bytes.size();
-        if (high < 0 || low < 0 || (!last && text[i * 3 + 2] != ':')) {
+        const auto byte = hex_byte(text.substr(i * 3, 2));
+        if (!byte || (i > 0 && text[i * 3 - 1] != ':')) {
             return std::nullopt;
         }
-        mac.bytes[i] = static_cast<std::uint8_t>(high * 16 + low);
+        mac.bytes[i] = *byte;
     }
     return mac;
 }
 
 std::string Mac::to_text() const {
-    std::string text(kMacTextBytes, ':');
-    for (std::size_t i = 0; i < bytes.size(); ++i) {
-        text[i * 3] = kHexDigits[bytes[i] >> 4];
-        text[i * 3 + 1] = kHexDigits[bytes[i] & 0x0f];
-    }
-    return text;
+    const auto [a, b, c, d, e, f] = bytes;
+    return std::format("{:02x}:{:02x}:{:02x}:{:02x}:{:02x}:{:02x}", a, b, c, d, e, f);
 }
 
 bool IpAddress::is_unicast_host() const noexcept {
@@ -138,7 +120,7 @@ std::optional<Prefix> Prefix::from_text(std::string_view text) noexcept {
 }
 
 std::string Prefix::to_text() const {
-    return address.to_text() + "/" + std::to_string(length);
+    return std::format("{}/{}", address.to_text(), length);
 }
 
 std::size_t IpAddressHash::operator()(const IpAddress& ip) const noexcept {

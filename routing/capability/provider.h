@@ -3,6 +3,7 @@
 #pragma once
 
 #include <array>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
@@ -60,7 +61,7 @@ struct ProviderChange {
 [[nodiscard]] inline std::uint64_t id_half(const AgentId& id, std::size_t at) noexcept {
     std::uint64_t word;
     std::memcpy(&word, id.bytes.data() + at, sizeof word);
-    return __builtin_bswap64(word);
+    return std::byteswap(word);
 }
 
 // As AgentId's own operator, which calls memcmp().

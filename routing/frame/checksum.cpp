@@ -2,6 +2,8 @@
 // Ones-complement sums (RFC 1071) over whole byte ranges.
 #include "routing/frame/outer_layout.h"
 
+#include <bit>
+
 namespace posthaste::routing {
 
 namespace outer {
@@ -41,7 +43,7 @@ std::uint64_t ones_sum(std::span<const std::uint8_t> bytes,
                        std::uint64_t sum,
                        bool odd_offset) noexcept {
     const std::uint16_t folded = outer::fold(outer::memory_sum(bytes.data(), bytes.size()));
-    return sum + (odd_offset ? folded : __builtin_bswap16(folded));
+    return sum + (odd_offset ? folded : std::byteswap(folded));
 }
 
 std::uint16_t fold_checksum(std::uint64_t sum) noexcept {
@@ -53,7 +55,7 @@ std::uint64_t pseudo_sum(const std::uint8_t* frame,
                          std::uint16_t udp_bytes) noexcept {
     const std::uint64_t sum =
         outer::address_pair_sum(frame + view.l3, view.family) + outer::pseudo_tail_sum(udp_bytes);
-    return __builtin_bswap16(outer::fold(sum));
+    return std::byteswap(outer::fold(sum));
 }
 
 bool is_partial_checksum(const std::uint8_t* frame,

@@ -40,13 +40,7 @@ struct BigEndian {
 
     static T swap(T value) noexcept {
         static_assert(std::endian::native == std::endian::little);
-        if constexpr (sizeof(T) == 2) {
-            return static_cast<T>(__builtin_bswap16(value));
-        } else if constexpr (sizeof(T) == 4) {
-            return __builtin_bswap32(value);
-        } else {
-            return __builtin_bswap64(value);
-        }
+        return std::byteswap(value);
     }
 };
 

@@ -58,11 +58,11 @@ inline void store(std::uint8_t* at, T value) noexcept {
 }
 
 [[nodiscard]] inline std::uint16_t load_be16(const std::uint8_t* at) noexcept {
-    return __builtin_bswap16(load<std::uint16_t>(at));
+    return std::byteswap(load<std::uint16_t>(at));
 }
 
 inline void store_be16(std::uint8_t* at, std::uint32_t value) noexcept {
-    store(at, __builtin_bswap16(static_cast<std::uint16_t>(value)));
+    store(at, std::byteswap(static_cast<std::uint16_t>(value)));
 }
 
 // Ones-complement sums here are in memory order, which gives the right result without byte swaps
@@ -99,7 +99,7 @@ inline void store_be16(std::uint8_t* at, std::uint32_t value) noexcept {
 
 // Length and protocol of the pseudo header. The sum is the same for IPv4 and IPv6.
 [[nodiscard]] inline std::uint64_t pseudo_tail_sum(std::uint16_t udp_bytes) noexcept {
-    return std::uint64_t{__builtin_bswap16(udp_bytes)} + (std::uint64_t{kProtocolUdp} << 8);
+    return std::uint64_t{std::byteswap(udp_bytes)} + (std::uint64_t{kProtocolUdp} << 8);
 }
 
 // A UDP checksum of zero is sent as all ones, since zero means that there is none.
@@ -153,7 +153,7 @@ inline constexpr std::uint8_t kNetworkControl = 0xc0;  // CS6: RFC 4594, section
 
 // The first two bytes of an IPv6 header without a flow label, in memory order.
 [[nodiscard]] inline std::uint16_t ipv6_start(std::uint8_t traffic_class) noexcept {
-    return __builtin_bswap16(static_cast<std::uint16_t>(0x6000 | traffic_class << 4));
+    return std::byteswap(static_cast<std::uint16_t>(0x6000 | traffic_class << 4));
 }
 
 // Writes an IPv4 header without options, or an IPv6 header without extensions, around

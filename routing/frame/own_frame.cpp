@@ -2,6 +2,7 @@
 #include "routing/frame/own_frame.h"
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
 
 #include "routing/base/check.h"
@@ -29,7 +30,7 @@ std::vector<std::uint8_t> write_own_frame(const Hop& hop,
     const std::uint16_t checksum =
         fold_checksum(ones_sum(message, outer::kProtocolUdp + 2ULL * udp_bytes));
     // An absent checksum is 0, a sum of 0 is sent as 0xffff (RFC 768).
-    const std::uint16_t present = checksum == 0 ? 0xffff : __builtin_bswap16(checksum);
+    const std::uint16_t present = checksum == 0 ? 0xffff : std::byteswap(checksum);
     const bool tests_path = header.type == static_cast<std::uint8_t>(Type::path_test);
     const OldOuter old{.checksum = present,
                        .traffic_class = tests_path ? outer::kNetworkControl : std::uint8_t{0}};

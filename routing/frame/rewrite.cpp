@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Writes new outer headers for the next hop, and turns frames into answers.
 #include <algorithm>
+#include <bit>
 
 #include "routing/frame/answer_flags.h"
 #include "routing/frame/outer_layout.h"
@@ -21,8 +22,7 @@ void write_ipv4(std::uint8_t* l3,
     // Identification 0 with "don't fragment" makes an atomic datagram (RFC 6864).
     constexpr std::uint32_t kFragment = 0x00400000;
     constexpr std::uint32_t kHopsProtocol = kOuterHopLimit | std::uint32_t{kProtocolUdp} << 8;
-    const std::uint32_t total =
-        __builtin_bswap16(static_cast<std::uint16_t>(kIpv4Bytes + udp_bytes));
+    const std::uint32_t total = std::byteswap(static_cast<std::uint16_t>(kIpv4Bytes + udp_bytes));
     const auto from = load<std::uint32_t>(source);
     const auto to = load<std::uint32_t>(destination);
     const std::uint64_t sum = std::uint64_t{first} + total + kFragment + kHopsProtocol + from + to;
@@ -38,7 +38,7 @@ void write_ipv6(std::uint8_t* l3,
                 const std::uint8_t* destination,
                 std::uint32_t udp_bytes,
                 std::uint8_t traffic_class) noexcept {
-    const std::uint64_t length = __builtin_bswap16(static_cast<std::uint16_t>(udp_bytes));
+    const std::uint64_t length = std::byteswap(static_cast<std::uint16_t>(udp_bytes));
     store(l3,
           std::uint64_t{ipv6_start(traffic_class)} | length << 32 |
               std::uint64_t{kProtocolUdp} << 48 | std::uint64_t{kOuterHopLimit} << 56);
@@ -82,7 +82,7 @@ OldOuter read_outer(const std::uint8_t* frame, const FrameView& view) noexcept {
 namespace {
 
 std::uint16_t source_port(const Hop& hop, const OldOuter& old) noexcept {
-    return hop.udp_source == 0 ? old.udp_source : __builtin_bswap16(hop.udp_source);
+    return hop.udp_source == 0 ? old.udp_source : std::byteswap(hop.udp_source);
 }
 
 }  // namespace
@@ -126,14 +126,14 @@ bool rewrite_frame(std::uint8_t* out,
 
     // The words of the message header that change: hop limit (with priority), flags, lifetime.
     std::uint8_t* const header = message.data();
-    const std::uint32_t port = __builtin_bswap16(hop.udp_port);
+    const std::uint32_t port = std::byteswap(hop.udp_port);
     const std::uint32_t source = source_port(hop, old);
     const std::uint64_t old_sum = old.sum + load<std::uint16_t>(header + 6) +
                                   load<std::uint16_t>(header + 8) +
                                   load<std::uint32_t>(header + 12);
     const std::uint32_t hops = header[6] | std::uint32_t{change.hop_limit} << 8;  // in memory order
-    const std::uint32_t flags = __builtin_bswap16(change.flags);
-    const std::uint32_t lifetime = __builtin_bswap32(change.lifetime_ms);
+    const std::uint32_t flags = std::byteswap(change.flags);
+    const std::uint32_t lifetime = std::byteswap(change.lifetime_ms);
     header[7] = change.hop_limit;
     store(header + 8, static_cast<std::uint16_t>(flags));
     store(header + 12, lifetime);
@@ -145,7 +145,7 @@ bool rewrite_frame(std::uint8_t* out,
         checksum =
             udp_checksum_of(new_sum + halves(~old_sum) + static_cast<std::uint16_t>(~old.checksum));
     }
-    const std::uint64_t length = __builtin_bswap16(static_cast<std::uint16_t>(udp_bytes));
+    const std::uint64_t length = std::byteswap(static_cast<std::uint16_t>(udp_bytes));
     store(l4,
           std::uint64_t{source} | std::uint64_t{port} << 16 | length << 32 |
               std::uint64_t{checksum} << 48);

@@ -15,6 +15,7 @@
 #pragma once
 
 #include <atomic>
+#include <bit>
 #include <cstdint>
 #include <cstring>
 #include <deque>
@@ -127,11 +128,11 @@ inline NextHop NextHop::of(const FibEntry& entry) noexcept {
         std::memcpy(&hop.word_[0], at.ip.bytes.data(), 4);
         std::memcpy(&hop.word_[1], at.mac.bytes.data(), 4);
         std::memcpy(&mac_end, at.mac.bytes.data() + 4, 2);
-        hop.word_[2] = mac_end | std::uint32_t{__builtin_bswap16(at.udp_port)} << 16;
+        hop.word_[2] = mac_end | std::uint32_t{std::byteswap(at.udp_port)} << 16;
         hop.where_ = at.port;
     } else if (entry.is_attached()) {
         hop.word_[0] = HostTable::number_of(at, entry.host_place);
-        hop.word_[2] = std::uint32_t{__builtin_bswap16(at.udp_port)} << 16;
+        hop.word_[2] = std::uint32_t{std::byteswap(at.udp_port)} << 16;
         hop.where_ = kHost;
     }
     return hop;
@@ -139,7 +140,7 @@ inline NextHop NextHop::of(const FibEntry& entry) noexcept {
 
 // The endpoint in a next hop that is_local().
 [[nodiscard]] inline Endpoint endpoint_of(const NextHop& hop) noexcept {
-    Endpoint at{.udp_port = __builtin_bswap16(hop.udp_port()), .port = hop.port()};
+    Endpoint at{.udp_port = std::byteswap(hop.udp_port()), .port = hop.port()};
     at.ip.family = Family::ipv4;
     std::memcpy(at.ip.bytes.data(), hop.words().data(), 4);
     std::memcpy(at.mac.bytes.data(), hop.mac(), at.mac.bytes.size());

@@ -3,11 +3,12 @@
 #include "routing/pattern/pattern.h"
 
 #include <array>
+#include <cstdint>
+#include <format>
 #include <utility>
 #include <vector>
 
 #include "routing/base/name_bytes.h"
-#include "routing/base/text.h"
 #include "routing/pattern/pattern_syntax.h"
 
 namespace posthaste::routing {
@@ -159,11 +160,10 @@ std::string NameBytes::ranges(std::string_view escape) const {
 
 std::string not_in_names(char byte) {
     if (byte <= ' ' || byte > '~') {
-        const auto value = static_cast<unsigned char>(byte);
-        return std::string("byte 0x") + kHexDigits[value >> 4] + kHexDigits[value & 15] +
-               " is in no capability name";
+        return std::format("byte {:#04x} is in no capability name",
+                           static_cast<std::uint8_t>(byte));
     }
-    return std::string("'") + byte + "' is in no capability name";
+    return std::format("'{}' is in no capability name", byte);
 }
 
 std::string expression_of(NameBytes bytes) {

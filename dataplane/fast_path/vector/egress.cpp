@@ -2,7 +2,9 @@
 // Rewrites the headers of messages for their next hops, in the cases where the resolve() and
 // rewrite() stages would do nothing more. Each frame has its own header template, so the frames of
 // one SIMD vector may leave by different ports.
+#include <bit>
 #include "dataplane/fast_path/policies.h"
+
 #include "dataplane/fast_path/vector/steps.h"
 
 namespace posthaste::dataplane::POSTHASTE_WIDTH {
@@ -250,8 +252,8 @@ class Egress {
                             (group[mac_end_udp_port_] & 0xffff0000);
         Words sum = (udp >> 16) + (flags_change >> 16) + group[fast_.address_sum] +
                     halves(old_ports) + halves(~ports);
-        const Words type =
-            each(__builtin_bswap32(kIpv4 ? outer::kEthertypeIpv4 : outer::kEthertypeIpv6));
+        const Words type = each(
+            std::byteswap<std::uint32_t>(kIpv4 ? outer::kEthertypeIpv4 : outer::kEthertypeIpv6));
         Words first;  // first word of the IP header
         if constexpr (kIpv4) {
             const Words to = group[ipv4_];
