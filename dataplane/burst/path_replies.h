@@ -22,37 +22,31 @@ class PathReplies {
     static constexpr unsigned kAdjacencyShift = 48;
     static constexpr unsigned kCountBits = 46;
 
-    struct Reply {
-        std::uint64_t number = 0;
-        bool knows_detours = false;
-    };
-
     explicit PathReplies(std::uint64_t session) : session_(session) {}
 
     // Records the reply to a path test. Ignores it if `session` differs from the constructor's, as
     // in a reply to an earlier process, or if its number is not a path test's. Any worker may call
     // this.
-    void note(std::uint64_t session, const Reply& reply) noexcept {
-        const std::uint64_t count = reply.number & ((std::uint64_t{1} << kAdjacencyShift) - 1);
+    void note(std::uint64_t session, std::uint64_t number) noexcept {
+        const std::uint64_t count = number & ((std::uint64_t{1} << kAdjacencyShift) - 1);
         if (session == session_ && count >> kCountBits == 0) {
-            last_[reply.number >> kAdjacencyShift].store(
-                count << 1U | (reply.knows_detours ? 1U : 0U), std::memory_order_relaxed);
+            last_[number >> kAdjacencyShift].store(count, std::memory_order_relaxed);
         }
     }
 
-    // Returns and clears the path's latest reply; nullopt if there is none. Control thread.
-    [[nodiscard]] std::optional<Reply> take(std::uint16_t adjacency) noexcept {
+    // Returns and clears the number of the path's latest reply; nullopt if there is none. Control
+    // thread.
+    [[nodiscard]] std::optional<std::uint64_t> take(std::uint16_t adjacency) noexcept {
         const std::uint64_t noted = last_[adjacency].exchange(0, std::memory_order_relaxed);
         if (noted == 0) {
             return std::nullopt;
         }
-        return Reply{std::uint64_t{adjacency} << kAdjacencyShift | noted >> 1U, (noted & 1U) != 0};
+        return std::uint64_t{adjacency} << kAdjacencyShift | noted;
     }
 
   private:
     std::uint64_t session_;
-    // The latest reply on each path, indexed by adjacency. 0: no reply. Otherwise bit 0 is
-    // Reply::knows_detours, and the higher bits are the counter from the message number.
+    // The counter of the latest reply on each path, indexed by adjacency. 0: no reply.
     std::array<std::atomic<std::uint64_t>, std::size_t{1} << (64 - kAdjacencyShift)> last_{};
 };
 

@@ -101,8 +101,7 @@ void note_path_replies(const Burst& burst, const ForwardingState& forwarding) no
         const auto& header = *reinterpret_cast<const routing::WireHeader*>(
             first_segment(burst.frame[lane]).data() + burst.view[lane].message);
         if (header.type == static_cast<std::uint8_t>(routing::Type::path_reply)) {
-            forwarding.path_replies->note(header.conversation,
-                                          {header.message, header.performative != 0});
+            forwarding.path_replies->note(header.conversation, header.message);
         }
     }
 }

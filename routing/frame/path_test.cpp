@@ -41,7 +41,7 @@ std::vector<std::uint8_t> write_path_test(const Hop& hop, const PathTest& test) 
         payload.assign(test.proof->begin(), test.proof->end());
     }
     payload.resize(std::max<std::size_t>(test.ip_bytes, headers + payload.size()) - headers);
-    return write_own_frame(hop, header_of_test(test, PathTestKind::knows_detours), payload);
+    return write_own_frame(hop, header_of_test(test, PathTestKind::plain), payload);
 }
 
 std::vector<std::uint8_t> write_detour_question(const Hop& hop,

@@ -16,8 +16,8 @@
 
 namespace posthaste::routing {
 
-// The performative byte of a test. The reply repeats it; routers without detours always answer 0.
-enum class PathTestKind : std::uint8_t { plain = 0, knows_detours = 1, detour_question = 2 };
+// The performative byte of a test. The reply repeats it.
+enum class PathTestKind : std::uint8_t { plain = 1, detour_question = 2 };
 
 [[nodiscard]] inline bool is_detour_question(const WireHeader& test) noexcept {
     return test.performative == static_cast<std::uint8_t>(PathTestKind::detour_question);

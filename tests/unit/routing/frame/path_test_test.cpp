@@ -43,6 +43,7 @@ TEST(path_test, is_valid_on_a_fabric_port_only_and_its_answer_comes_back) {
                 const Parsed parsed = parse(frame, rules);
                 ASSERT_EQ(parsed.drop, Drop::none);
                 EXPECT_EQ(parsed.view.kind, FrameKind::path_test);
+                EXPECT_EQ(header_of(frame.data(), parsed.view).performative, 1);
                 rules.edge = true;
                 EXPECT_EQ(parse(frame, rules).drop, Drop::bad_type);
 
