@@ -31,7 +31,7 @@ if __name__ == "__main__":
 from runner.builds import DEVELOPMENT
 from runner.report import ROOT, Report
 from testing import npm
-from testing.earlier_release import RELEASES, cache_home
+from testing.earlier_release import RELEASE, cache_home
 from testing.jobs import COMPILE_JOBS, COMPILER_ENVIRONMENT
 from testing.sources import NO_CHECKOUT, is_checkout, source_files
 from testing.toolchain import CLANG, CLANG_TIDY
@@ -107,16 +107,11 @@ def git(*arguments: str) -> list[str]:
 
 
 def last_passed_commit() -> str:
-    """The recorded commit, unless a release is newer. Empty if the history lacks that release."""
-    release = newest_release()
-    if not run(["git", "rev-parse", "--quiet", "--verify", f"{release}^{{commit}}"], good=(0, 1)):
+    """The recorded commit, unless the release is newer. Empty if the history lacks the release."""
+    if not run(["git", "rev-parse", "--quiet", "--verify", f"{RELEASE}^{{commit}}"], good=(0, 1)):
         return ""
     recorded = BASELINE.read_text(encoding="utf-8").strip() if BASELINE.exists() else ""
-    return recorded if recorded in run(["git", "rev-list", f"{release}..HEAD"]).split() else release
-
-
-def newest_release() -> str:
-    return RELEASES[max(RELEASES, key=lambda version: list(map(int, version.split("."))))]
+    return recorded if recorded in run(["git", "rev-list", f"{RELEASE}..HEAD"]).split() else RELEASE
 
 
 def base_commit() -> str:
@@ -125,7 +120,7 @@ def base_commit() -> str:
         return passed
     oldest = run(["git", "rev-list", "--first-parent", "--max-parents=0", "HEAD"]).strip()
     print(f"skipped: clang-tidy on the changes up to {oldest[:8]}: the history has no commit "
-          f"{newest_release()[:8]} (in a shallow clone, run: git fetch --unshallow)")
+          f"{RELEASE[:8]} (in a shallow clone, run: git fetch --unshallow)")
     return oldest
 
 

@@ -48,7 +48,7 @@ jobs:
         run: sysctl --write vm.mmap_rnd_bits=28
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0  # earlier releases are compiled from the history
+          fetch-depth: 0  # the last release is compiled from the history
           persist-credentials: false
       - uses: mamba-org/setup-micromamba@v3
         with:
@@ -57,7 +57,7 @@ jobs:
           generate-run-shell: false
       - name: Install GCC 16, CMake 4.4 and Node.js 26
         run: tools/install_toolchain
-      - name: Cache objects, earlier releases and lint results
+      - name: Cache objects, the last release and lint results
         uses: actions/cache@v4
         with:
           path: /var/cache/ci

@@ -253,7 +253,7 @@ def test_the_client_packages_are_written(packages: pathlib.Path, suffix: str) ->
 
 
 def test_the_python_package_has_its_own_library(debian: Container) -> None:
-    source = "import posthaste.library, posthaste_commands; print(posthaste.library.path())"
+    source = "import posthaste.library, posthaste_client; print(posthaste.library.path())"
     assert debian.output(f"python3 -c '{source}'") == \
         "/usr/lib/python3/dist-packages/posthaste/libposthaste.so.1"
     assert "libwslay" not in debian.output("dpkg --listfiles python3-posthaste")

@@ -51,7 +51,6 @@ def test_the_installed_manual_keeps_old_paths_and_omits_the_sites_code(tmp_path)
     assert not [page for page in MANUAL.rglob("*.md")
                 if not (installed / page.relative_to(MANUAL)).is_file()]
     for old, title in (("tools/contributing.md", "# Contributing"),
-                       ("routing/messages-to-all.md", "# Pub/sub protocol"),
                        ("tools/doctor/README.md", "# posthastectl doctor")):
         link, = re.findall(r"\]\((.*)\)", (tmp_path / old).read_text())
         assert ((tmp_path / old).parent / link).read_text().startswith(title)

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 
 from checks.scratch import Repository
-from testing.earlier_release import RELEASES
+from testing.earlier_release import RELEASE, VERSION
 
 BUILD = """
 echo compiling
@@ -61,6 +61,5 @@ def test_a_commit_that_the_history_lacks_is_named(tree: Repository) -> None:
     assert done.returncode == 3 and f"the history has no commit {earlier[:12]}" in done.stderr
 
 
-@pytest.mark.parametrize("release", RELEASES)
-def test_a_release_is_named_by_its_number(tree: Repository, release: str) -> None:
-    assert f"the history has no commit {RELEASES[release][:12]}" in build(tree, release).stderr
+def test_the_last_release_is_named_by_its_number(tree: Repository) -> None:
+    assert f"the history has no commit {RELEASE[:12]}" in build(tree, VERSION).stderr

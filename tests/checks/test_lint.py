@@ -61,7 +61,7 @@ def test_a_fresh_clone_checks_all_changes_since_the_newest_release(tree: Reposit
     tree.commit(MANY)
     clone = tree.clone()
     with open(clone.root / "tools/testing/earlier_release.py", "a") as module:
-        module.write(f"RELEASES.update({{'100.0.0': '{release}', '99.0.0': 'HEAD'}})\n")
+        module.write(f"RELEASE = '{release}'\n")
     done = clone.run("lint")
     assert done.returncode == 1 and "released.cpp" not in done.stdout
     assert "a.cpp:1: clang-diagnostic-error" in done.stdout
@@ -75,7 +75,7 @@ def test_only_a_commit_that_passed_becomes_the_baseline(tree: Repository, parsed
     assert tree.run("lint", "--record").returncode == 2  # the history has no release
     release = tree.git("rev-parse", "HEAD").strip()
     with open(tree.root / "tools/testing/earlier_release.py", "a") as module:
-        module.write(f"RELEASES['100.0.0'] = '{release}'\n")
+        module.write(f"RELEASE = '{release}'\n")
     tree.commit({"a.cpp": NO_INCLUDE})
     assert [tree.run("lint", *words).returncode for words in (["--record"], [])] == [1, 1]
     (tree.root / "a.cpp").unlink()

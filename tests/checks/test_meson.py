@@ -13,7 +13,7 @@ from runner.report import ROOT
 from testing.jobs import COMPILE_JOBS, COMPILER_ENVIRONMENT
 from testing.toolchain import CLANGXX, gcc_library_option
 
-HEADERS = {"posthaste.h", "posthaste_loop.h", "posthaste_missed.h", "posthaste_tenant.h"}
+HEADERS = {"posthaste.h"}
 VERSION, = re.findall(r"^  version: '(.+)',", (ROOT / "meson.build").read_text(), flags=re.M)
 CLIENT = {*HEADERS, f"libposthaste.so.{VERSION}", "posthaste.pc", "posthaste-link",
           "posthaste-gate", "posthaste-config.cmake", "posthaste-config-version.cmake"}

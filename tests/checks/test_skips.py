@@ -21,8 +21,7 @@ def test_file(): open("no-such-file")
 """
 KINDS = """
 import pytest
-KINDS = ("virtual slow prerelease bench old_core "
-         "timed timed+slow timed+smoke timed+smoke+prerelease").split()
+KINDS = "virtual slow bench timed timed+slow timed+smoke timed+smoke+bench".split()
 @pytest.mark.parametrize("kind", [
     pytest.param(kind, marks=[getattr(pytest.mark, name) for name in kind.split("+")])
     for kind in KINDS])
@@ -39,10 +38,10 @@ IMPORT_PATHS = {"PYTHONPATH": f"{ROOT}/tests:{ROOT}/tools"}
 
 @pytest.mark.slow
 @pytest.mark.parametrize("part, kinds, deferred", [
-    ("e2e", "virtual", 8), ("slow", "slow", 3), ("smoke", "timed+smoke", 3),
-    ("old-releases", "prerelease", 0), ("benchmarks", "bench", 0), ("old-core", "old_core", 0),
-    ("timed-extra", "timed timed+slow timed+smoke+prerelease", 0),
-    ("timed", "timed timed+slow timed+smoke timed+smoke+prerelease", 0)])
+    ("e2e", "virtual", 6), ("slow", "slow", 1), ("smoke", "timed+smoke", 3),
+    ("benchmarks", "bench", 0),
+    ("timed-extra", "timed timed+slow timed+smoke+bench", 0),
+    ("timed", "timed timed+slow timed+smoke timed+smoke+bench", 0)])
 def test_each_kind_of_test_runs_in_its_part(tmp_path, part, kinds, deferred):
     assert "timed" not in kinds or "-n" not in main.SELECTIONS[part]
     (tmp_path / "test_a.py").write_text(KINDS)

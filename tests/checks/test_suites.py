@@ -168,7 +168,7 @@ def test_no_step_of_the_rest_runs_beside_a_timed_one_and_no_compiler_beside_a_te
             awaited.set()
             super().finish()
             awaited.clear()
-    for name in ("install", "run_slow_checks", "build_earlier_releases", "run_pytest", "run_suites",
+    for name in ("install", "run_slow_checks", "build_last_release", "run_pytest", "run_suites",
                  "run_part", "run_fuzzer", "run_timed_cases", "run_history", "run_sanitized",
                  "check_sources"):
         monkeypatch.setattr(main, name, step(name))

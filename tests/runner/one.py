@@ -125,7 +125,7 @@ class Program:
 def run_scripts(report: Report, scripts: Sequence[Chosen], quick: bool) -> None:
     """Runs Python tests: only the quick ones in parallel, or all of them one after the other."""
     text = "" if quick else "".join(choice.path.read_text(encoding="utf-8") for choice in scripts)
-    needs_more = re.search(r"mark\.(slow|timed|prerelease|bench)|\bqemu", text)
+    needs_more = re.search(r"mark\.(slow|timed|bench)|\bqemu", text)
     if needs_more and not install(report, "--rest"):
         return
     benchmarks = BENCHMARKS if re.search("bench|crowd|emulated_path", text) else ()

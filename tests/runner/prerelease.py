@@ -14,8 +14,8 @@ from runner.report import ROOT, Report, counts, read_counts
 from testing.sources import is_checkout, source_files
 
 FUZZ_SECONDS = 60  # per target
-PARTS = ("timed-extra", "old-releases", "old-core", "benchmarks", "asan-e2e", "lint", "fuzz",
-         "search", "package", "image", "container")
+PARTS = ("timed-extra", "benchmarks", "asan-e2e", "lint", "fuzz", "search", "package", "image",
+         "container")
 
 
 def prerelease_steps(fuzz_seconds: int) -> dict[str, list[str]]:

@@ -16,8 +16,6 @@ ACCEPTED_IN_CI = (
     r"(actionlint|go|rustc) is not installed",
     r"the (MCP|OpenTelemetry) SDK for Python needs micromamba",
     r"a sanitizer brings its own malloc",  # it runs in build-test
-    r"this checkout has the same tests",  # as the release, so they run anyway
-    r"the earlier release has no --replace",
     # Not other Meson options: a change of their defaults must not disable this check unnoticed.
     r"the recorded instruction counts need ((g\+\+|DPDK) \S+|a build without extra compiler flags)",
 )

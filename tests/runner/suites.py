@@ -77,17 +77,15 @@ def install(report: Report, packages: str) -> bool:
                       OPTIMIZED.folder / "log/install.txt", quiet=True)
 
 
-def build_earlier_releases(report: Report, releases: Sequence[str], *options: str) -> None:
-    """Runs earlier_release.py for each release. It compiles only what is not in the cache."""
-    for release in releases:
-        try:
-            earlier_release.full_name(earlier_release.RELEASES[release])
-        except earlier_release.MissingCommit:
-            continue  # each test that needs the release is skipped with this reason
-        name = "".join([release, *options])
-        report.run(f"earlier releases: compile ({name})",
-                   [sys.executable, earlier_release.__file__, release, "--quick", *options],
-                   OPTIMIZED.folder / f"log/release-{name}.txt", quiet=True)
+def build_last_release(report: Report) -> None:
+    """Runs earlier_release.py, which compiles only what is not in the cache."""
+    try:
+        earlier_release.full_name(earlier_release.RELEASE)
+    except earlier_release.MissingCommit:
+        return  # each test that needs the release is skipped with this reason
+    report.run(f"release {earlier_release.VERSION}: compile",
+               [sys.executable, earlier_release.__file__, "--quick", "--clients"],
+               OPTIMIZED.folder / "log/last-release.txt", quiet=True)
 
 
 def run_pytest(report: Report, what: str, log: str, arguments: Sequence[str], *,
@@ -105,7 +103,7 @@ def run_pytest(report: Report, what: str, log: str, arguments: Sequence[str], *,
             npm.packages(ROOT / "tools/client/javascript")
             npm.packages(npm.JAVASCRIPT_HOSTS)
             npm.packages(npm.TYPEDOC)
-    # sudo drops the environment, and root has another cache of earlier releases.
+    # sudo drops the environment, and root has another cache for the last release.
     variables = {**PYTHON_VARIABLES, "POSTHASTE_BUILD": str(build),
                  "XDG_CACHE_HOME": str(earlier_release.cache_home())}
     variables |= {name: os.environ[name] for name in ("POSTHASTE_WRITE_GOLDEN", *BUILD_VARIABLES)
@@ -136,13 +134,8 @@ def run_history(report: Report, *arguments: str) -> None:
     """Runs the history check, and prints its tables."""
     if (prefix := as_root()) is None:
         return report.skip("history", why_no_namespaces())
-    try:
-        earlier_release.full_name(earlier_release.RELEASE)
-    except earlier_release.MissingCommit as missing:
-        return report.skip("history", str(missing))
     log = OPTIMIZED.folder / "log/history.txt"
-    report.run("history", [*prefix, "env", f"XDG_CACHE_HOME={earlier_release.cache_home()}",
-                           sys.executable, "-B", ROOT / "tests/history/run.py",
+    report.run("history", [*prefix, sys.executable, "-B", ROOT / "tests/history/run.py",
                            f"--build={OPTIMIZED.name}", *arguments], log)
     said = log.read_text(errors="replace")
     if excuses := re.findall(r"^excused: (.*)", said, re.M):

@@ -95,11 +95,9 @@ DROPS = 'port_dropped_frames_total{reason="%s",'
     ({DROPS % "no_provider": [LASTING]}, "CallsWithoutProvider"),
     ({DROPS % "unknown_capability": [LASTING], "harmless_capability_drops_total{": [LASTING]},
      None),
-    ({DROPS % "unknown_capability": [LASTING], 'version{version="1.3.0+287d09f",': ["1x12"]}, None),
     ({"crashed_providers_total{": [LASTING]}, "ProvidersCrash"),
     ({"crashed_providers_total{": ["0x3 1x9"]}, None),
-    ({DROPS % "unknown_capability": [LASTING], "harmless_capability_drops_total{": ["0+3x12"],
-      'version{version="1.4.0",': ["1x12"]},
+    ({DROPS % "unknown_capability": [LASTING], "harmless_capability_drops_total{": ["0+3x12"]},
      "CallsWithoutProvider")])
 def test_router_alerts_fire_only_while_something_keeps_failing(tmp_path, given, alert):
     all_series = {f'posthaste_{start}job="posthaste",instance="r{number}"}}': values

@@ -6,7 +6,7 @@ import pytest
 
 from lab.namespaces import wait_until
 from lab.site import R1, R2, SHARED
-from testkit.agents.echoes import ALL, NEW, PATIENCE
+from testkit.agents.echoes import ALL, PATIENCE
 from testkit.steady_cluster import steady_cluster
 
 ROUTE_PORT = 7947
@@ -42,8 +42,8 @@ def test_agents_leave_a_router_without_a_fabric_and_return(echoes, networks):
         wait_until(lambda: readiness(site) == [503, 200, 200], PATIENCE)
         site.agent(R1, host=2).reaches(staying.id)
     site.await_cluster()
-    returning = shared + listed[:len(NEW)]
-    wait_until(lambda: all(site.routers_of(each.id) == [1] for each in returning), 2 * PATIENCE)
+    wait_until(lambda: all(site.routers_of(each.id) == [1] for each in shared + listed),
+               2 * PATIENCE)
     echoes.all_answer(shared + listed)
     assert readiness(site) == [200] * 3 and staying.states == [("registered", "")]
 
@@ -90,12 +90,14 @@ def test_a_router_outside_its_cluster_does_not_deny_the_agents_of_others(echoes)
         wait_until(lambda: any(call.done() for call in calls) or uptime_ms() > ms, PATIENCE,
                    pause=0.1)
 
-    listed = echoes.start(["earlier-c"], R1, R2)  # it closes its socket when it moves
+    key = site.lab.folder / "moved.pem"
+    first = echoes.launch("c", R1, key_file=key).awaits("registered")
     with site.faults.start_without(1, "mgmt"):
-        echoes.await_at(2, listed)
+        first.process.kill()  # r1 keeps its session, whose socket is now closed
+        moved = echoes.launch("c", R2, agent=first.id, key_file=key).awaits("registered")
         stranded = site.agent(R1, host=2)
         calls = [ThreadPoolExecutor().submit(stranded.request, each.id, b"x", timeout=60)
-                 for each in (*listed, echoes.asker.echo())]
+                 for each in (moved, echoes.asker.echo())]
         wait_for_uptime(11_500)  # longer than a router waits for its first claims
         no_claims = site.faults.drop(*(f'{way} "{name}" tcp dport {ROUTE_PORT}'
                                        for way in ("iifname", "oifname")

@@ -88,11 +88,10 @@ def test_a_drop_by_the_control_thread_shows_the_request(hosts, agents, record):
 
 
 @pytest.mark.timed
-@pytest.mark.parametrize("third", ["build", pytest.param("earlier_build", marks=pytest.mark.slow)])
-def test_a_flagged_frame_is_followed_over_routers_and_exported(lab, record, request, third):
-    binary = program(request.getfixturevalue(third), "posthaste")
+@pytest.mark.parametrize("far", ["build", pytest.param("earlier_build", marks=pytest.mark.slow)])
+def test_a_flagged_frame_is_followed_over_routers_and_exported(lab, record, request, far):
     cluster = Cluster(lab, 3)
-    cluster.routers[3].binary = binary
+    cluster.routers[2].binary = program(request.getfixturevalue(far), "posthaste")
     cluster.start()
     sender, receiver = cluster.agent(1), cluster.agent(2)
     cluster.await_route(receiver.id, 2)

@@ -29,8 +29,8 @@ DESTINATION_PORT, FRAME_AT = slice(22, 24), 28  # in an IPv4 packet
 NFT_TYPE, NFT_FLAGS = "@th,88,8", "@th,128,16"  # of a frame, in bits from the UDP header
 MIXED = [bytes([number + 1]) * size for number, size in enumerate([700, 1_300] * 15)]
 ROUTER = "10.4.1.1"
-# Bytes on the link per payload byte with release 1.2.0, by the mean size of the messages.
-RELEASED_OVERHEAD = {1_000: 1.13, 300: 1.22}
+# Target bytes on the link per payload byte, by the mean size of the messages.
+OVERHEAD = {1_000: 1.13, 300: 1.22}
 
 
 class Transfer(NamedTuple):
@@ -184,7 +184,7 @@ def test_a_saturated_link_carries_little_padding(lab, sender, receiver, place, i
     with lan.spaces[place].throttled(interface, "100mbit", "8k"):
         done = lan.transfer(sender, receiver, 1, 55_000_000 // mean, mean)
         overhead = bytes_through_queue(lan.spaces[place], interface) / done.payload_bytes
-    assert 1 < overhead <= RELEASED_OVERHEAD[mean] / 0.95
+    assert 1 < overhead <= OVERHEAD[mean] / 0.95
 
 
 @pytest.mark.slow

@@ -12,7 +12,7 @@ from lab.laboratory import client
 from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS
 
-OFFERS, ANSWERS_OFFER, SHARED, HEARTBEAT, ACKNOWLEDGE = 512, 2, 4, 17, 64
+OFFERS, ANSWERS_OFFER, SHARED, HEARTBEAT, ACKNOWLEDGE, EXTENDED = 512, 2, 4, 17, 64, 256
 PAYLOADS = [bytes([number + 1]) * (37 * number % 200) for number in range(40)]
 
 BURST = """
@@ -95,7 +95,7 @@ def test_unacknowledged_frames_stay_out_of_jumbo_datagrams(lab):
     router.signal(signal.SIGSTOP)
     for _ in range(3):
         sender.send(receiver.id, b"small" * 200)
-        sender.send(receiver.id, b"large" * 600, flags=ACKNOWLEDGE)
+        sender.send(receiver.id, b"large" * 600, flags=ACKNOWLEDGE | EXTENDED)
     router.signal(signal.SIGCONT)
     assert [len(each) for each in shared_payloads_at(receiver, 6)[1]] == [1_064, 3_064] * 3
 

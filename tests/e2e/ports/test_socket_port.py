@@ -288,13 +288,8 @@ def start_beside_an_appliance(cluster):
     return agents
 
 
-@pytest.mark.parametrize("appliance", [
-    "of today", pytest.param("of the earlier release", marks=pytest.mark.prerelease)])
-def test_socket_routers_form_a_cluster_with_an_appliance(lab, appliance, request):
+def test_socket_routers_form_a_cluster_with_an_appliance(lab):
     cluster = Cluster(lab, 3, {"profile": "lan"})
-    if appliance != "of today":
-        earlier = request.getfixturevalue("earlier_build")
-        cluster.routers[1].binary = earlier / "controlplane/posthaste"
     agents = start_beside_an_appliance(cluster)
     payloads = [bytes([number]) * 1000 for number in range(40)]
     for to in (1, 3):
@@ -303,7 +298,7 @@ def test_socket_routers_form_a_cluster_with_an_appliance(lab, appliance, request
         exchange(agents[to], agents[2], 3)
     told = {peer["name"]: "gso" in peer["tags"]
             for peer in cluster.routers[2].command("show", "peers")["peers"]}
-    assert told == {"r1": appliance == "of today", "r2": True, "r3": True}
+    assert told == {"r1": True, "r2": True, "r3": True}
 
 
 @pytest.mark.timed

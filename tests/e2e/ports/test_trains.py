@@ -20,7 +20,7 @@ pytestmark = pytest.mark.real_root  # for SO_RCVBUFFORCE
 
 AF_XDP, SOL_PACKET, PACKET_VNET_HDR, UDP_SEGMENT, SO_RCVBUFFORCE = 44, 263, 15, 103, 33  # Linux
 ETH_P_ALL = 3
-ACKNOWLEDGE = 64
+ACKNOWLEDGE, EXTENDED = 64, 256
 RING = 512  # the default of rx_descriptors
 
 # Lengths of payloads: within a slot of the ring, and beyond it.
@@ -288,7 +288,7 @@ def test_the_window_of_one_sender_is_not_shed_after_a_stop(lab, sizes, calls):
     sender = net.sender()
     with net.stopped():
         sent = [message for _ in range(calls)
-                for message in net.send(sender, sizes, flags=ACKNOWLEDGE)]
+                for message in net.send(sender, sizes, flags=ACKNOWLEDGE | EXTENDED)]
     net.expect(sent)
 
 

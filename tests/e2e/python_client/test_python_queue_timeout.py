@@ -5,11 +5,9 @@ import subprocess
 import pytest
 
 import posthaste
-from testkit import releases
 from testkit.hosts import TwoHosts
 from testkit.python_programs import Program, Provider, with_agent
 
-from .test_python_slow_workers import importing
 
 # The message "hold" occupies its slot until go_on().
 HANDLER = """
@@ -46,26 +44,6 @@ def test_a_waiting_request_is_rejected_and_one_way_messages_stay(hosts: TwoHosts
     assert Program(hosts, "a", CALLS).lines() == ["overloaded False"]
     provider.go_on()
     assert [provider.line() for _ in range(3)] == ["hold", "one-way", "last"]
-
-
-@pytest.mark.parametrize("release", releases.cases(releases.RELEASES))
-def test_a_caller_of_an_earlier_release_learns_of_a_rejection(hosts: TwoHosts, release, request):
-    provider = busy_provider(hosts, False, "queue_timeout=0.05, handlers_max=1")
-    caller = Program(hosts, "a", importing(releases.clients_of(release, request)) + """
-async def main():
-    async with posthaste.Agent(ROUTER) as agent:
-        await agent.send("job", b"hold", acknowledge=True)
-        try:
-            await agent.request("job", b"rejected", timeout=PATIENCE)
-        except posthaste.Failed as error:
-            say("overloaded" in str(error), getattr(error, "code", None))
-        await agent.send("job", b"last", acknowledge=True)
-asyncio.run(main())
-""")
-    has_codes = release not in ("0.1.0", "0.2.0")  # Failed.code is new in 1.1.0
-    assert caller.lines() == ["True overloaded" if has_codes else "True None"]
-    provider.go_on()
-    assert [provider.line(), provider.line()] == ["hold", "last"]
 
 
 def test_the_log_names_the_option_after_missed_deadlines(hosts: TwoHosts):

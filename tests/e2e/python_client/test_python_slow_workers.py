@@ -9,8 +9,6 @@ import textwrap
 import pytest
 
 from lab.namespaces import wait_until
-from testing.earlier_release import LATEST
-from testkit import releases
 from testkit.hosts import CLIENT, TwoHosts
 from testkit.page import code_blocks
 from testkit.python_programs import BOTH_AGENTS, Program, Provider, with_agent
@@ -250,12 +248,11 @@ def test_the_serve_command_hands_over(hosts: TwoHosts) -> None:
     assert caller.line() == "a new"
 
 
-@pytest.mark.parametrize("release", releases.cases(["1.2.0", "1.3.0", LATEST]))
 @pytest.mark.parametrize("earlier", ["old", "new", "caller"])
-def test_a_pool_works_with_a_released_client(hosts: TwoHosts, earlier: str, release: str,
-                                             request: pytest.FixtureRequest) -> None:
-    checkout = {earlier: releases.clients_of(release, request)}
-    old = worker(hosts, "asyncio", "old", "handover=True" * (earlier != "old"), checkout.get("old"))
+def test_a_pool_works_with_a_released_client(hosts: TwoHosts, earlier: str,
+                                             earlier_clients: pathlib.Path) -> None:
+    checkout = {earlier: earlier_clients}
+    old = worker(hosts, "asyncio", "old", "handover=True", checkout.get("old"))
     caller = Caller(hosts, checkout=checkout.get("caller"))
     caller.call("first@chat")
     assert caller.line() == "first old"
@@ -264,17 +261,12 @@ def test_a_pool_works_with_a_released_client(hosts: TwoHosts, earlier: str, rele
     caller.call("a")
     caller.await_load(2)
     worker(hosts, "asyncio", "new", checkout=checkout.get("new"))
-    unanswered = ["hold old"]
-    if release == "1.2.0":  # its queued requests do not move
-        unanswered.append("a old")
-    else:
-        assert caller.line() == "a new"
+    assert caller.line() == "a new"
     start_draining(hosts, old)
-    if earlier != "old":
-        caller.call("b@chat")
-        assert caller.line() == "b new"
+    caller.call("b@chat")
+    assert caller.line() == "b new"
     old.go_on()
-    assert take(caller, len(unanswered)) == unanswered
+    assert caller.line() == "hold old"
 
 
 @pytest.mark.parametrize("handler", ["""

@@ -1,17 +1,14 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Earlier clients and routers on loopback, where this release sends jumbo datagrams."""
+"""Clients and routers of the last release on loopback, where datagrams are jumbo-sized."""
 import pytest
 
 from lab.laboratory import program
 from lab.socket_routers import socket_port
 from lab.timing import HANG_SECONDS
-from testing.earlier_release import LATEST
-from testkit import releases
 from testkit.agents.driver import Peers, earlier_programs_of, padded, programs_of
 from testkit.hosts import TwoHosts
 
 pytestmark = pytest.mark.slow
-LAST_WITHOUT_JUMBO = "1.2.0"
 
 
 class Loopback(TwoHosts):
@@ -29,10 +26,8 @@ def exchange(peers, caller, provider):
             assert provider.got()[:2] == ("hello", size)
 
 
-@pytest.mark.parametrize("release", releases.cases(releases.RELEASES))
-def test_large_messages_pass_between_releases(lab, tmp_path, request, release):
-    programs = programs_of(lab.build, tmp_path) | earlier_programs_of(
-        releases.clients_of(release, request))
+def test_large_messages_pass_between_releases(lab, tmp_path, earlier_clients):
+    programs = programs_of(lab.build, tmp_path) | earlier_programs_of(earlier_clients)
     hosts = Loopback(lab)
     for calling, providing in ("c", "earlier-c"), ("earlier-blocking", "blocking"):
         with Peers(hosts, programs) as peers:
@@ -40,13 +35,12 @@ def test_large_messages_pass_between_releases(lab, tmp_path, request, release):
     assert hosts.router.drops("too_large") == 0
 
 
-@pytest.mark.parametrize("release", releases.cases([LAST_WITHOUT_JUMBO, "1.3.0", LATEST]))
-def test_large_messages_pass_after_a_rollback_and_an_upgrade(lab, tmp_path, request, release):
+def test_large_messages_pass_after_a_rollback_and_an_upgrade(lab, tmp_path, earlier_build):
     hosts = Loopback(lab)
     with Peers(hosts, programs_of(lab.build, tmp_path)) as peers:
         caller, provider = peers.caller("c"), peers.provider("c", "receiving")
         exchange(peers, caller, provider)
-        for build in releases.build_of(release, request), lab.build:
+        for build in earlier_build, lab.build:
             lab.processes.append(before := hosts.router.process)
             hosts.router.binary = program(build, "posthaste")
             hosts.router.launch("--replace")

@@ -74,8 +74,7 @@ class Teams:
         return self.start(kind, tenant, number, "call")
 
     def provider(self, kind, tenant, number, name, count=1):
-        mode = "receiving" if kind.startswith("earlier") else ""
-        provider = self.start(kind, tenant, number, "provide", offer=name, mode=mode)
+        provider = self.start(kind, tenant, number, "provide", offer=name)
         self.await_providers(name, count)
         return provider
 
@@ -161,12 +160,11 @@ def test_answers_come_back_to_a_tenant_that_accepts_nobody(teams, calling, provi
         assert (answer.name, answer.data) == ("ok", padded("hello", size))
     caller.post(provider.id, [10] * 200)
     assert caller.outcome().name == "ok"
-    if "earlier" not in calling + providing:
-        caller.post(name, [10] * 600)  # in packs for the capability
-        assert caller.outcome().name == "ok"
-        caller.begin("stream", name, "count 3 2000")
-        parts, end = caller.rest()
-        assert ([part.data[:1] for part in parts], end.name) == ([b"0", b"1", b"2"], "ok")
+    caller.post(name, [10] * 600)  # in packs for the capability
+    assert caller.outcome().name == "ok"
+    caller.begin("stream", name, "count 3 2000")
+    parts, end = caller.rest()
+    assert ([part.data[:1] for part in parts], end.name) == ([b"0", b"1", b"2"], "ok")
     assert teams.counted("vault", "refused_to") == before
 
 
@@ -176,7 +174,7 @@ def test_a_refused_sender_gets_a_final_error(teams, calling, there):
     provider = teams.raw("billing", there, name := next(NAMES))
     teams.await_providers(name, 1)
     caller = teams.caller(calling, "shop", 1)
-    wanted = ("Refused" if "earlier" in calling else "Forbidden", False)
+    wanted = ("Forbidden", False)
     for to, size in itertools.product((name, str(provider.id)), (5, 60_000)):
         assert caller.request(to, "hello", size)[:2] == wanted
     caller.post(str(provider.id), [10])

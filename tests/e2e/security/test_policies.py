@@ -86,8 +86,9 @@ def test_the_policy_of_a_capability_holds_for_messages_to_an_id_that_name_it(net
 
 
 @pytest.mark.parametrize("payloads, flags, error", [
-    ([b"a virus"], 0, "unauthorised"), ([b"a vi", b"rus"], 0, "unauthorised"),
-    ([b"\0\7a virus"], 32, "unauthorised"), ([b"a virus"], 64, "forbidden")],
+    ([b"a virus"], 0, "unauthorised"), ([b"a vi", b"rus"], client.EXTENDED, "forbidden"),
+    ([b"\0\7a virus"], client.EXTENDED | 32, "forbidden"),
+    ([b"a virus"], client.EXTENDED | 64, "forbidden")],
     ids=["alone", "in fragments", "packed", "acknowledged"])
 def test_a_trace_names_the_rule(network, policies, build, tmp_path, payloads, flags, error):
     rules = tmp_path / "words.rules"

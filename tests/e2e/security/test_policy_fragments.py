@@ -33,8 +33,8 @@ def two_workers(request, lab):
                      ("127.0.0.1", PORTS[0]))
         assert client.Message.decode(inbox.recv(2000)).type == client.ACK
 
-        def send(worker, message, index, count, text):
-            frame = client.Message(receiver, sender, payload=text, flags=client.FRAGMENT,
+        def send(worker, message, index, count, text, flags=client.EXTENDED):
+            frame = client.Message(receiver, sender, payload=text, flags=client.FRAGMENT | flags,
                                    message=message, tlvs=[(2, struct.pack("!HH", index, count))])
             wire.sendto(frame.encode(), ("127.0.0.1", PORTS[worker]))
         yield router, send, lambda: client.Message.decode(inbox.recv(2000)).payload
@@ -64,3 +64,11 @@ def test_another_worker_takes_no_other_beginning(rig):
     assert receive() == b"the next message"
     wait_until(lambda: router.command("show", "policies")["long_messages"]["bytes"] > 0,
                what="the message takes memory")
+
+
+def test_a_fragment_without_the_flag_extended_is_dropped(rig):
+    router, send, receive = rig
+    send(0, 1, 0, 2, b"harmless", flags=0)
+    send(0, 2, 0, 1, b"the next message")
+    assert receive() == b"the next message"
+    wait_until(lambda: router.drops("bad_flags") == 1, what="the fragment is counted")

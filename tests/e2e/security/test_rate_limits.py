@@ -17,7 +17,7 @@ from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS
 from testkit.agents.driver import PATIENCE, Agent
 
-PACKED, ACKNOWLEDGE, REPORT = 32, 64, 128
+FRAGMENT, PACKED, ACKNOWLEDGE, REPORT = (client.EXTENDED | flag for flag in (16, 32, 64, 128))
 MESSAGES, BYTES = "agent_messages_per_second", "agent_bytes_per_second"
 
 
@@ -52,7 +52,7 @@ def passing(router, receiver, send, count):
 
 
 def fragment(index, count):
-    return {"flags": client.FRAGMENT, "tlvs": [(2, struct.pack("!HH", index, count))]}
+    return {"flags": FRAGMENT, "tlvs": [(2, struct.pack("!HH", index, count))]}
 
 
 def test_an_agent_gets_its_limit_whatever_it_calls_its_frames(hosts):
@@ -60,7 +60,7 @@ def test_an_agent_gets_its_limit_whatever_it_calls_its_frames(hosts):
     receiver = plain(hosts, "b")
     for payload, fields in (
             (b"plain", {}), (bytes(22), {"flags": REPORT}), (bytes(300), fragment(1, 3)),
-            (b"last", {**fragment(9, 10), "message": 1}), (b"no TLV", {"flags": client.FRAGMENT}),
+            (b"last", {**fragment(9, 10), "message": 1}), (b"no TLV", {"flags": FRAGMENT}),
             (b"short", {**fragment(1, 999), "message": 1})):
         sender = plain(hosts, "a")
         passed, seconds = passing(hosts.router, receiver,

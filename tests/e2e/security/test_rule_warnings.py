@@ -8,7 +8,6 @@ import pytest
 from lab.laboratory import ROOT, program
 from lab.namespaces import run
 from lab.router import Router
-from testkit import releases
 
 EXAMPLE = (ROOT / "configs/secrets.rules").read_text(encoding="utf-8")
 # One text for each rule of the example.
@@ -38,7 +37,7 @@ MISTAKES: dict[str, list[str | tuple[str, str]]] = {
     "full-width": ["密码\uff5c口令", "\uff08one"],
     "Cyrillic or Greek": ["p\u0430ssword"],
     "combining accent": ["schlu\u0308ssel"],
-    "wrong conversion": ["schl\u00c3\u00bcssel", "schl\ufffdssel"],
+    "wrong conversion": ["schl\ufffdssel"],
     r"word character for \b": [(r"\bпароль", "xпароль")],
     "the quotes": ['"secret"', "'secret'", "`secret`", 'r"secret"', '"secret",', '"""secret"""',
                    '@"secret"', "```regex", ('(?i)"token"', '"Token"')],
@@ -177,12 +176,11 @@ def test_ordinary_rules_cause_no_warning(lab, build):
 
 
 @pytest.mark.parametrize("flags", [None, "utf8"])
-@pytest.mark.parametrize("release", [None, *releases.cases(["1.4.0"])])
-def test_a_suggested_escape_is_silent_and_matches_the_same(lab, build, request, release, flags):
+def test_a_suggested_escape_is_silent_and_matches_the_same(lab, build, flags):
     cases = mistakes_for(flags)
     rules = [rule for _, rule, _ in cases]
     escaped = with_suggested_escapes(Site(lab, build, flags), rules)
-    site = Site(lab, releases.build_of(release, request) if release else build, flags)
+    site = Site(lab, build, flags)
     site.start("\n".join(["#", *rules, *escaped]))
     for part in (slice(None), slice(0, None, 2), slice(1, None, 2)):
         indices = range(len(cases))[part]
@@ -235,12 +233,14 @@ def replaced(old, new, phrase, status=0, encoding="utf-8"):
     replaced("key id\n", "key id\ufeff", "U+FEFF does not end the line"),
     replaced(r"\#do-not-share", "#[a-z]+-only", "# makes it a comment"),
     replaced("(?i)internal use only", "/^internal use only/i", "the delimiters", 2),
-    replaced("use only", "use only\t# from legal", "is a tab", 2),
-    replaced("use only", "use only\x1b[0m", "control character U+001B", 2),
-    replaced("internal use", "internal\u00a0use", "Windows-1252", 2, "cp1252"),
+    replaced("use only", "use only\t# from legal", "write a tab as", 2),
+    replaced("use only", "use only\x1b[0m", "without control characters", 2),
+    replaced("internal use", "internal\u00a0use", "saved as UTF-8", 2, "cp1252"),
     replaced("(?i)internal", "[:alpha:]internal", "only supported inside a class", 2),
-    pytest.param(EXAMPLE.encode("utf-16"), 2, "secrets.rules: ", "UTF-16", id="UTF-16"),
-    pytest.param(EXAMPLE.encode("utf-16-be"), 2, "secrets.rules: ", "UTF-16", id="UTF-16BE"),
+    pytest.param(EXAMPLE.encode("utf-16"), 2, "secrets.rules:1: ", "not printable UTF-8",
+                 id="UTF-16"),
+    pytest.param(EXAMPLE.encode("utf-16-be"), 2, "secrets.rules:1: ", "not printable UTF-8",
+                 id="UTF-16BE"),
     pytest.param(EXAMPLE.replace("\n", " "), 2, "secrets.rules: ", "no rule", id="one line"),
 ])
 def test_a_damaged_example_is_reported_with_the_cause(lab, build, content, status, where, phrase):
