@@ -48,7 +48,6 @@ TYPE_NAMES = {1: "message", 16: "register", 17: "heartbeat", 18: "deregister", 1
 ERROR_NAMES = ("none", "unknown-agent", "unknown-capability", "no-available-provider", "hop-limit",
                "lifetime", "malformed", "unauthorised", "rate-limited", "draining", "overloaded",
                "too-large", "bad-version", "superseded", "conflict", "redirected", "forbidden")
-TOO_LARGE = ERROR_NAMES.index("too-large")
 WANT_ERROR, TRACE, RELAYED, REDIRECTED, FRAGMENT = 1, 2, 4, 8, 16
 TLV_PAD, TLV_CAPABILITY, TLV_ERROR, TLV_NAME, TLV_LEASE, TLV_STATE = 0, 1, 5, 32, 33, 34
 (TLV_LOAD, TLV_OFFER, TLV_PATTERN, TLV_PROVIDER, TLV_CURSOR, TLV_QUERY_FLAGS,
@@ -301,14 +300,9 @@ class Agent:
         answer = self.request(REGISTER, first + bytes(REASON_ROOM), timeout, tries)
         self.lease_ms = int.from_bytes(dict(decode_tlvs(answer.payload)).get(TLV_LEASE, b""), "big")
         for more in others:
-            self._add_to_registration(more, timeout, tries)
+            self.request(REGISTER, encode_tlvs([(TLV_ADDS, b"")]) + more + bytes(REASON_ROOM),
+                         timeout, tries)
         return self.lease_ms
-
-    def _add_to_registration(self, tlvs, timeout, tries):
-        answer = self.request(REGISTER, encode_tlvs([(TLV_ADDS, b"")]) + tlvs + bytes(REASON_ROOM),
-                              timeout, tries)
-        if TLV_ADDS not in dict(decode_tlvs(answer.payload)):
-            raise Refused(TOO_LARGE, "for this router, capabilities must fit in one datagram")
 
     def heartbeat(self, timeout=2.0, tries=3, load=None, queue_depth=0):
         """Renews the lease. Returns "draining" if the router shuts down: then register at another
@@ -421,9 +415,8 @@ class Agent:
 
 # The command: an agent for shells and for people.
 
-# Another process has this agent's id by now. Routers without EXTENDED begin their reason so.
-EXTENDED, ID_TAKEN = 256, 2048
-TAKEN_OVER = ("another host has registered", "registered at another router")
+EXTENDED = 256
+ID_TAKEN = 2048  # in an error: another process has this agent's id by now
 NOT_NOW = ("rate-limited", "draining", "overloaded")  # refusals that end by themselves
 
 
@@ -477,8 +470,7 @@ def renew(agent: Agent, options: argparse.Namespace) -> None:
     try:
         agent.heartbeat()
     except Refused as refusal:
-        if refusal.flags & ID_TAKEN if refusal.flags & EXTENDED else \
-                refusal.detail.startswith(TAKEN_OVER):
+        if refusal.flags & ID_TAKEN:
             raise
         register(agent, options)
 

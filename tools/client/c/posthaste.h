@@ -57,7 +57,7 @@ typedef enum ph_error {
     PH_FORKED = 109,        /* the agent was opened before fork(), by the parent */
     PH_GONE = 110,          /* the destination exited or restarted; the message may have arrived */
     PH_NOT_DELIVERED = 111, /* timed out, and no application has received the message */
-    PH_UNSUPPORTED = 112,   /* the provider's client is too old for ph_to_provider() */
+    PH_UNSUPPORTED = 112,   /* reserved; no call returns it */
     PH_CANCELLED = 113,     /* the caller has stopped waiting for the reply */
     PH_PENDING = 114,       /* the next part of a reply has not arrived yet */
     PH_LIMITED_NO_ANSWER = 115, /* rate-limited until timeout; the message may have arrived */
@@ -268,9 +268,9 @@ typedef struct ph_agent ph_agent;
 ph_agent* ph_open(const char* routers, const ph_options* options);
 /* Like ph_open(), with an identity, which may be NULL. errno is EINVAL if a file cannot be used. */
 ph_agent* ph_open_as(const char* routers, const ph_options* options, const ph_identity* identity);
-/* For binary compatibility, the library symbols ph_open and ph_open_as open agents whose calls
- * never return PH_INTERRUPTED. This header maps both names to the two functions below, unless
- * PH_NO_INTERRUPTS is defined. */
+/* The library symbols ph_open and ph_open_as open agents whose calls never return PH_INTERRUPTED,
+ * which suits languages that link them without this header. The header maps both names to the two
+ * functions below, unless PH_NO_INTERRUPTS is defined. */
 ph_agent* ph_open_interruptible(const char* routers, const ph_options* options);
 ph_agent* ph_open_as_interruptible(const char* routers,
                                    const ph_options* options,
@@ -514,8 +514,7 @@ ph_error ph_providers(ph_agent* agent,
 
 /* Writes the name of an agent's tenant, with a NUL; "" if it has none. The router knows the tenant
  * from the token of the registration, so no sender can influence the result. Each call is a round
- * trip to the router. PH_UNKNOWN_AGENT: that agent is not registered now. A router that is too old
- * gives the error 6, malformed. */
+ * trip to the router. PH_UNKNOWN_AGENT: that agent is not registered now. */
 ph_error ph_tenant_of(ph_agent* agent, ph_id of, int timeout_ms, char name[PH_TENANT_BYTES]);
 
 /* Returns the agent's current state; PH_ENDED in a child of fork(). */

@@ -92,7 +92,7 @@ class Failed(PosthasteError):
 
 
 class Unsupported(PosthasteError):
-    """The provider's client library is too old for a capability request addressed to its id."""
+    """Reserved; no call raises it."""
 
     delivered = False
 
@@ -250,8 +250,6 @@ def exception_of(error: int, text: str, code: int, cause: int) -> PosthasteError
         return refusal(error, text)
     elif error == native.ID_IN_USE:
         return IdInUse(code, text)
-    elif error == native.UNSUPPORTED:
-        return Unsupported("the provider's client is too old for this")
     elif error == native.GONE:
         made = Gone(f"{error_name(code)}, after the message may have arrived")
         made.code = code

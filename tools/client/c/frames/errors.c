@@ -50,7 +50,7 @@ const char* ph_error_text(ph_error error) {
         "the agent belongs to the parent process; open one after fork",
         "the destination has exited or restarted; the message may have arrived",
         "not delivered before the timeout",
-        "the provider's client is too old for this",
+        "not supported",
         "cancelled by the caller",
         "no message available yet",
         "rate limited; the message may have arrived",

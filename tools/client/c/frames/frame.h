@@ -54,15 +54,16 @@ enum { ATTEMPT_SHIFT = 12, ATTEMPT_MAX = 7, ATTEMPT_BITS = ATTEMPT_MAX << ATTEMP
  * in one datagram. ACCEPTS_PADDING: the router may pad datagrams beyond the usual limit. */
 enum { OFFERS_SHARING = 512, ACCEPTS_PADDING = 2048 };
 
-/* Flag of an ACK frame: its sender accepts message batches that carry a trace context. */
+/* The flags that every ACK frame has. PACKED and ACCEPTS_TRACED_BATCHES announce that its sender
+ * accepts batches for its capabilities, and batches with a trace context. Clients of release 1.5.0
+ * send such batches only after these flags. */
 enum { ACCEPTS_TRACED_BATCHES = 16384 };
+
+enum { ACK_FLAGS = REPORT | EXTENDED | PACKED | ACCEPTS_TRACED_BATCHES };
 
 /* Values of frame->marks: the low four bits of header byte 6, beside the priority. */
 enum {
     FOLLOWS = 1, /* the sender obeys a redirect that a router's policy has issued */
-    /* In a router's `ack` frame: the response to OFFERS_SHARING. It shows that the router
-     * understands the bits of frame->marks. */
-    RESPONDS_TO_OFFER = 2,
     /* In a reply: the provider could start another request at once. In a request: the caller
      * expects the provider to start it at once. */
     FREE_SLOT = 2,

@@ -39,7 +39,7 @@ export class NoAnswer extends PosthasteError {
 export class Gone extends NoAnswer {}
 /** The call timed out while a router's rate limit throttled this agent. */
 export class RateLimited extends NoAnswer {}
-/** The provider's client library is too old for a capability request addressed to its id. */
+/** Reserved; no call throws it. */
 export class Unsupported extends PosthasteError {}
 /** The agent is closed, or another process has taken over its id. */
 export class Closed extends PosthasteError {}
@@ -159,7 +159,6 @@ export function errorOf(error: Code, text: string, detail: Detail = {}): Posthas
     case Code.IdInUse: return new IdInUse(detail.code ?? 0, text);
     case Code.RateLimited:
     case Code.LimitedNoAnswer: return new RateLimited("rate-limited by the router");
-    case Code.Unsupported: return new Unsupported("the provider's client is too old", false);
     case Code.Gone: return new Gone(`${last}, after the message may have arrived`);
     case Code.GateRefused: return new GateRefused(text, false);
     case Code.NoMemory: return new PosthasteError("out of memory");

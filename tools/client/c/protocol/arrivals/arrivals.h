@@ -78,8 +78,7 @@ void arrival_complete(ph_core* core, struct arrival* arrival);
 void transfer_fragment(ph_core* core, struct arrival* arrival);
 struct transfer* transfer_find(ph_core* core, const struct frame* frame, uint64_t hash);
 void transfer_end(ph_core* core, struct transfer* transfer);
-/* Drops expired reassemblies, and asks senders without the EXTENDED flag for missing fragments.
- * Returns the time at which to call it next. */
+/* Drops expired reassemblies. Returns the time at which to call it next. */
 uint64_t transfers_due(ph_core* core);
 
 /* --- receiving.c --- */

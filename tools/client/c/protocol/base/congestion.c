@@ -17,7 +17,7 @@ static const uint64_t kEstimateMax = 1500 * MS;
 /* Added to loss timeouts, because the receiver may delay an ACK by 5 ms, and its timer may fire
  * late. */
 static const double kAckSlack = 10 * MS;
-/* Minimum RTO for a peer without the EXTENDED flag, which may send only its reply and no ACK. */
+/* Minimum RTO for a peer without the EXTENDED flag, which sends only its reply and no ACK. */
 static const double kBasicWait = 50 * MS;
 /* A smoothed RTT above this may stem from an outage. It is discarded when a sample arrives that is
  * at most an eighth as long. */

@@ -19,7 +19,7 @@ struct rtt_estimator {
     double late;
     uint64_t late_at; /* when `late` was sampled */
     unsigned count;
-    bool basic;  /* the last reply lacked the EXTENDED flag, so the peer may send no ACKs */
+    bool basic;  /* the last reply lacked the EXTENDED flag, so the peer sends no ACKs */
     bool queued; /* the RTT shows that frames wait in a queue on the path */
 };
 

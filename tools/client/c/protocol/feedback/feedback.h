@@ -12,8 +12,7 @@ void batch_remove_rejected(ph_core* core,
                            const uint8_t* rejected,
                            size_t bytes);
 /* Resends a batch as individual messages, so that the router accepts or refuses each separately.
- * Used when an older router calls the batch malformed, or an error does not say which messages a
- * policy affects. */
+ * Used when an error does not say which messages a policy affects. */
 void batch_send_singly(ph_core* core, struct delivery* batch, const struct frame* error);
 
 /* --- verdicts.c --- */

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Reads and writes signals: the control messages with which callers and providers move queued
- * requests. A signal is a header TLV, because the content policies of older routers would treat an
- * unknown payload as application data. */
+ * requests. A signal is a header TLV, so content policies do not take it for application data. */
 #include "protocol/common/common.h"
 #include "protocol/pool/pool.h"
 #include "protocol/transport/transport.h"

@@ -100,7 +100,7 @@ struct call {
     bool in_parts;
     /* If the request times out and has certainly not arrived, it fails with PH_NOT_DELIVERED
      * instead of PH_NO_ANSWER, unless a router error explains the failure. False for a plain call
-     * without a ph_context. Release 0.1.0 lacks PH_NOT_DELIVERED. */
+     * without a ph_context. */
     bool tells_undelivered;
     uint64_t timeout;
     /* With NO_RECEIPT, a one-way message ignores `timeout`, and instead times out after

@@ -35,10 +35,9 @@ enum {
 };
 
 /* A router's answer to whether a missing provider is gone. The values are those of TLV_DEPARTURE.
- * PEER_UNEXPLAINED: it left an old router, which states no cause. PEER_MAY_RUN: it may be alive.
- * PEER_GONE: its session has ended for certain. PEER_BEHIND_STATIC_ROUTE: the router cannot
- * know. */
-enum departure_verdict { PEER_UNEXPLAINED, PEER_MAY_RUN, PEER_GONE, PEER_BEHIND_STATIC_ROUTE };
+ * PEER_MAY_RUN: it may be alive. PEER_GONE: its session has ended for certain.
+ * PEER_BEHIND_STATIC_ROUTE: the router cannot know. */
+enum departure_verdict { PEER_MAY_RUN = 1, PEER_GONE, PEER_BEHIND_STATIC_ROUTE };
 
 struct presence {
     /* From the peer itself. A time is 0 before the first such event. */
@@ -236,17 +235,20 @@ static inline bool has_departed(const struct presence* peer, uint64_t now) {
 }
 
 /* Whether an agent that routers no longer know has deregistered, as opposed to losing its lease.
- * Without a router's verdict, that is inferred from whether it had stopped responding before.
+ * `needs_verdict`: a message depends on it, so the router is asked. Otherwise, and behind a static
+ * route, it is inferred from whether the agent had stopped responding before.
  * `would_tell`: it has accepted requests, whose callers a provider tells when it deregisters. */
 static inline bool has_deregistered(const struct presence* peer,
-                                    bool has_verdicts,
+                                    bool needs_verdict,
                                     bool would_tell,
                                     uint64_t now) {
-    const enum departure_verdict verdict =
-        has_verdicts ? departure_of(peer, now) : PEER_UNEXPLAINED;
-    if (verdict == PEER_GONE || (peer->closed_at != 0 && now < peer->closed_at + CLOSED_MS * MS)) {
+    if (peer->closed_at != 0 && now < peer->closed_at + CLOSED_MS * MS) {
         return true;
     }
-    return !peer->lapsed &&
-           (verdict == PEER_UNEXPLAINED || (verdict == PEER_BEHIND_STATIC_ROUTE && !would_tell));
+    if (!needs_verdict) {
+        return !peer->lapsed;
+    }
+    const enum departure_verdict verdict = departure_of(peer, now);
+    return verdict == PEER_GONE ||
+           (verdict == PEER_BEHIND_STATIC_ROUTE && !peer->lapsed && !would_tell);
 }

@@ -24,7 +24,7 @@ void gso_follow(struct gso_state* gso, ph_core* core, uint64_t now) {
         gso->timeouts = core->deliveries.timeouts;
         gso->pass &= !gso->used;
         /* Stop packing several frames into one datagram: the timeout may mean that the router was
-         * replaced by an earlier release, which cannot read such datagrams. */
+         * replaced by one without a socket port, which cannot read such datagrams. */
         r->shares = false;
     }
     if (!gso->probing || r->number != gso->number) {

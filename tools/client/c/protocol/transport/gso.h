@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Decides whether datagrams may be sent in batches with UDP generic segmentation offload (GSO).
- * Some network paths silently drop GSO batches, such as a veth pair to a router of an earlier
- * release. The path is therefore probed with a heartbeat that is sent as a GSO batch: before GSO is
- * turned on, and again each second while GSO is used. */
+ * Some network paths silently drop GSO batches, such as a veth pair to a port that cannot
+ * segment them. The path is therefore probed with a heartbeat that is sent as a GSO batch: before
+ * GSO is turned on, and again each second while GSO is used. */
 #pragma once
 
 #include "protocol/transport/gso_layout.h"

@@ -56,10 +56,8 @@ void fragments_incomplete(const ph_core* core, struct delivery* delivery) {
     }
 }
 
-void fragments_continue(ph_core* core,
-                        struct delivery* delivery,
-                        unsigned limit,
-                        const struct received* has) {
+void fragments_continue(ph_core* core, struct delivery* delivery, const struct received* has) {
+    const unsigned limit = has->received + fragments_ahead(delivery);
     delivery->fragments.limit =
         (unsigned)max_u64(delivery->fragments.limit, min_u64(limit, delivery->fragments.count));
     /* A message that was paused until its first fragment was ACKed goes to the front of the send
