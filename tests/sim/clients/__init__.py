@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The cores of both clients in a simulated network, for ../protocol/ and ../pubsub/."""
+"""The client's core in a simulated network, for ../protocol/ and ../pubsub/."""

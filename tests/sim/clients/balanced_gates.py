@@ -15,7 +15,7 @@ TLV_STATE, TLV_CONDITION = 34, 49
 
 
 class Health(ctypes.Structure):
-    _fields_ = [("has_answered", c_bool), ("condition", c_int), ("times", c_uint64 * 4)]
+    _fields_ = [("has_answered", c_bool), ("condition", c_int), ("times", c_uint64 * 3)]
 
 
 class Choice(ctypes.Structure):
@@ -40,8 +40,8 @@ class Chooser:
     def answered(self, index, condition):
         self.c.choice_probe_answered(byref(self.choice), index, condition)
 
-    def overhear(self, drains):
-        self.c.choice_client_answered(byref(self.choice), drains)
+    def overhear(self):
+        self.c.choice_client_answered(byref(self.choice))
 
     def _tick(self):
         choice = self.choice
@@ -62,7 +62,7 @@ class Gate(Chooser):
         self.routers = routers
         hello = HEADER.pack(0x5048, 0x14, HELLO, 0, 0, 0x50, 8, EXTENDED, 80, 0, ROUTER,
                             world.clock.random.randbytes(16), 0, 0) + bytes(80)
-        super().__init__(world.cores["c"].c, world.clock, len(routers),
+        super().__init__(world.core.c, world.clock, len(routers),
                          lambda index: world.cluster.send(self, routers[index], hello))
 
     def carry_down(self, router, datagram):
@@ -84,8 +84,7 @@ class BalancedProcess(GatedProcess):
 
     def hear(self, _, datagram):
         if datagram[3] == ACK:
-            tlvs = tlvs_of(datagram)
-            self.gate.overhear(TLV_STATE in tlvs and TLV_CONDITION not in tlvs)
+            self.gate.overhear()
         super().hear(0, datagram)
 
     def _connect(self, router):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The client's core, as processes.py drives it. released_core.py has the same methods."""
+"""The client's core, as processes.py drives it."""
 import ctypes
 import dataclasses
 from ctypes import POINTER, byref, c_bool, c_char_p, c_int, c_size_t, c_uint, c_uint64, c_void_p

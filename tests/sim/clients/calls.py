@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""What programs ask of their cores, and the record of what became of it."""
+"""What programs ask of their core, and the record of what became of it."""
 import dataclasses
 import math
 import random

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A history in which agents start late and finish, while C cores wait for them and gather."""
+"""A history in which agents start late and finish, while others wait for them and gather."""
 from .calls import Call, data_of
 from .history import JOB, LONG, SECONDS, SLACK, History
 from .processes import LOOK_SECONDS
@@ -9,8 +9,8 @@ HEADERS = {"number": "1", "text": "ä b"}
 
 
 class ChangingHistory(History):
-    def __init__(self, seed, cores, process=None):
-        super().__init__(seed, cores, process)
+    def __init__(self, seed, core, process=None):
+        super().__init__(seed, core, process)
         random = self.random
         self.asker, self.leaver = self._start_c(), self._start_c()
         self.late = None  # the provider of LATE
@@ -23,7 +23,7 @@ class ChangingHistory(History):
             self.clock.after(random.uniform(0.5, SECONDS), step)
 
     def _start_c(self, offers=()):
-        process = self.world.start("c", offers, delay=self.random.choice((0.0001, 0.005)))
+        process = self.world.start(offers, delay=self.random.choice((0.0001, 0.005)))
         process.up.loss = process.down.loss = self.steady.up.loss
         if self.random.random() < 0.5:
             process.core.serve_a_binding()

@@ -1,12 +1,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Senders to all providers, and their listeners."""
 import collections
-import contextlib
 import math
 import random
 
 from frames import read_tlvs
-from posthaste_client import Malformed
 
 from .calls import data_of, number_of
 from .processes import Process, World
@@ -22,7 +20,7 @@ class Member(Process):
     def __init__(self, *arguments):
         self.got = collections.defaultdict(list)  # numbers, by sender
         self.told = 0  # by the messages
-        self.frames = None  # a list: its client is an earlier one, whose program gets each frame
+        self.frames = None  # a list: it is a basic client, whose program gets each frame
         self.unreachable = set()  # routers
         self.overflows = 0
         self.damage = 0.0
@@ -67,10 +65,6 @@ class Member(Process):
             assert flags & REPORT or dict(read_tlvs(datagram[64:(datagram[2] & 15) * 16]))[1]
         super()._carry_up(router, datagram)
 
-    def _input(self, datagram, waited):
-        with contextlib.suppress(*[Malformed] * bool(self.damage)):
-            super()._input(datagram, waited)
-
     def send(self, sizes, ending=b""):
         """At once."""
         for size in sizes:
@@ -105,20 +99,18 @@ class Member(Process):
 
 
 class Audience(World):
-    """A sender, and listeners that take turns in `kinds`."""
+    """A sender and its listeners."""
 
-    def __init__(self, seed, cores, sender, kinds, routers=1):
-        super().__init__(seed, cores, Member, routers=routers, lease=30)
+    def __init__(self, seed, core, routers=1):
+        super().__init__(seed, core, Member, routers=routers, lease=30)
         self.frames = collections.Counter()  # that were sent, by kind
-        self.kinds = kinds
         self.has_pauses = False  # a listener stops offering for a while
-        self.sender = self.start(sender)
+        self.sender = self.start()
         self.listeners = []
 
     def join(self, count=1, like=None, **link):
         for _ in range(count):
-            kind = self.kinds[len(self.listeners) % len(self.kinds)]
-            self.listeners.append(self.start(kind, [NAME], like, **link))
+            self.listeners.append(self.start([NAME], like, **link))
         return self.listeners[-1]
 
     def begin(self, count, **link):
@@ -136,12 +128,12 @@ class Audience(World):
         return self.clock.now - began
 
 
-def run_history(seed, cores, kinds, damage=0.0):
+def run_history(seed, core, damage=0.0):
     """Two senders, and listeners on bad links who stand still now and then."""
     pick = random.Random(seed)
-    world = Audience(seed, cores, pick.choice(kinds), kinds)
-    senders = [world.sender, world.start(pick.choice(kinds))]
-    world.begin(pick.randint(1, 4)).script.is_old = seed % 4 == 3
+    world = Audience(seed, core)
+    senders = [world.sender, world.start()]
+    world.begin(pick.randint(1, 4))
     for each in senders:
         each.send([8])
     world.clock.run(1)

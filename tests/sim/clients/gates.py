@@ -119,8 +119,8 @@ class GatedProcess(Process):
 class GatedHistory(History):
     """Gates also restart, and single connections break."""
 
-    def __init__(self, seed, cores):
-        super().__init__(seed, cores, GatedProcess, lease=30)
+    def __init__(self, seed, core):
+        super().__init__(seed, core, GatedProcess, lease=30)
         for _ in range(self.random.randrange(1, 4)):
             self.clock.after(self.random.uniform(0, SECONDS), self._gate_fault)
 

@@ -3,7 +3,6 @@
 import collections
 import math
 
-from .c_core import CCore
 from .calls import Call
 from .processes import LOOK_SECONDS, World
 from .routers import LEASE_SECONDS
@@ -18,10 +17,9 @@ JOB = "job"
 
 
 class History:
-    def __init__(self, seed, cores, process=None, lease=LEASE_SECONDS):
-        self.world = world = self._make_world(seed, cores, process, lease)
+    def __init__(self, seed, core, process=None, lease=LEASE_SECONDS):
+        self.world = world = self._make_world(seed, core, process, lease)
         self.clock, self.random = world.clock, world.clock.random
-        self.kinds, self.is_mixed = sorted(cores), len(set(cores.values())) > 1
         self.callers = [self._start() for _ in range(2)]
         self.providers = [self._start([JOB]) for _ in range(3)]
         self.steady = self.providers[0]  # is never killed or drained
@@ -33,8 +31,8 @@ class History:
         for _ in range(40):
             self.clock.after(self.random.uniform(0, SECONDS), self._burst)
 
-    def _make_world(self, seed, cores, process, lease):
-        return World(seed, cores, process, lease=lease)
+    def _make_world(self, seed, core, process, lease):
+        return World(seed, core, process, lease=lease)
 
     def crowd(self):
         """Routers tell the longest interval that the lease allows, and are full for a while."""
@@ -47,10 +45,9 @@ class History:
         return self
 
     def without_receipts(self):
-        """The C core sends messages as for a C program: it tells only whether all have arrived."""
+        """The core sends messages as for a C program: it tells only whether all have arrived."""
         for caller in self.callers:
-            if isinstance(caller.core, CCore):
-                caller.core.tells_each_outcome = False
+            caller.core.tells_each_outcome = False
         return self
 
     def stream(self):
@@ -71,7 +68,7 @@ class History:
             self.clock.after(choice((0.001, 0.01, 0.05)), self._fault)
 
     def _start(self, offers=(), like=None):
-        return self.world.start(self.random.choice(self.kinds), offers, like,
+        return self.world.start(offers, like,
                                 delay=self.random.choice((0.0001, 0.0001, 0.005, 0.03)))
 
     def _spoil_links(self):
@@ -165,24 +162,22 @@ class History:
 
     def check_order(self):
         """But for requests that are done again: they have had their turn. One that leaves a silent
-        provider may pass those that must stay, and with an earlier release also the others."""
+        provider may pass those that must stay."""
         for process in self.providers:
             last = collections.defaultdict(lambda: -1)
             for call in process.received:
                 may_leave = call.repeat == "if-silent" and self._retries_of(call) != 0
                 if (key := self._conversation(call)) and call.begun[0][1] is process and \
-                        not (may_leave and self.is_mixed or self._was_queued_at_restart(call)):
+                        not self._was_queued_at_restart(call):
                     latest = max(last[key, False], last[key, may_leave])
                     assert latest < call.number, f"{latest} has overtaken {call}"
                     last[key, may_leave] = call.number
 
     def _is_taken_for_gone(self, provider, call):
-        """0.2.0 takes a provider that a restarted router lacks for deregistered. No caller knows of
-        one whose report was lost with that router."""
-        is_unseen = any(0 <= crashed_at - at < REPORT_SECONDS and process is provider
-                        for at, process in call.begun
-                        for crashed_at in self.world.cluster.crashed_at)
-        return provider.forgotten and (is_unseen or not isinstance(call.process.core, CCore))
+        """No caller knows of a provider whose report was lost with a router that then forgot it."""
+        return provider.forgotten and any(
+            0 <= crashed_at - at < REPORT_SECONDS and process is provider
+            for at, process in call.begun for crashed_at in self.world.cluster.crashed_at)
 
     def check_once(self):
         conversations = collections.defaultdict(list)
@@ -227,7 +222,7 @@ class History:
                 assert call.ended_at <= deadline + slack, f"{call} is late"
                 for at, _ in call.begun:  # the way there may take 0.11 s
                     assert at <= deadline + 0.12, f"{call} was begun when nobody waited for it"
-            elif call.timeout and isinstance(call.process.core, CCore):
+            elif call.timeout:
                 # The messages of a pack share a deadline.
                 seconds = call.ended_at - call.started_at
                 assert seconds <= call.timeout + 0.01 + SLACK, f"{call} is late"

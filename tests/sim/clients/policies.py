@@ -29,9 +29,9 @@ class Policies:
 class PolicedHistory(History):
     """Without `faults`, only the links are bad, and each outcome is certain."""
 
-    def __init__(self, seed, cores, process=None, faults=True):
+    def __init__(self, seed, core, process=None, faults=True):
         self.faults = faults
-        super().__init__(seed, cores, process)
+        super().__init__(seed, core, process)
         self.policies = Policies(self.world.cluster)
         self.world.script.struck_max = self.random.choice((63, 63, 63, 1, 0))
         self.scanner = self._start([SCAN])
@@ -88,6 +88,5 @@ class PolicedHistory(History):
                     f"{call} ended with {call.outcome}"
             elif call.text == DROPPED and call.timeout:
                 # A pack that goes apart may have had a verdict on its way.
-                script = self.world.script
-                outcomes = ("Refused", "Gone")[:1 + (script.is_old or not script.struck_max)]
+                outcomes = ("Refused", "Gone")[:1 + (not self.world.script.struck_max)]
                 assert call.outcome in outcomes, f"{call} has ended with {call.outcome}"

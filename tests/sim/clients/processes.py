@@ -12,21 +12,21 @@ LOOK_SECONDS = 0.005  # a program that waits for room or for a part looks again
 
 
 class World:
-    """`cores`: classes by the name of their kind. `settings`: for Cluster."""
+    """`core`: the class of its agents' cores. `settings`: for Cluster."""
 
-    def __init__(self, seed, cores, process=None, routers=2, lease=LEASE_SECONDS, **settings):
+    def __init__(self, seed, core, process=None, routers=2, lease=LEASE_SECONDS, **settings):
         self.process = process or Process
         self.clock = Clock(seed)
         self.cluster = Cluster(self.clock, seed, routers, lease, **settings)
         self.script = self.cluster.script
-        self.cores = cores
+        self.core = core
         self.calls = []
         self.seed, self.digest = seed, hashlib.sha256()  # of all datagrams and outcomes
         self.processes = self.cluster.processes
 
-    def start(self, kind, offers=(), like=None, **link):
+    def start(self, offers=(), like=None, core=None, **link):
         """A new agent; or the next process with the id of another one."""
-        self.processes.append(self.process(self, self.cores[kind], [*offers], like, link))
+        self.processes.append(self.process(self, core or self.core, [*offers], like, link))
         return self.processes[-1]
 
     def settle(self, seconds=40.0):

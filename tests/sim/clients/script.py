@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Answers that a test dictates: those of earlier releases, crowded routers and other paths."""
+"""Answers that a test dictates: those of crowded routers and of other paths."""
 from .wire import (
-    ACK, DRAINING, ERROR, HEARTBEAT, MALFORMED, MESSAGE, OVERLOADED, QUERY, QUERY_REPLY,
-    TO_PROVIDER, TOO_LARGE, WANT_ERROR, answer_to, flags_of, tlvs_of, with_tlvs)
+    ACK, DRAINING, ERROR, HEARTBEAT, MESSAGE, OVERLOADED, QUERY, QUERY_REPLY, TOO_LARGE, WANT_ERROR,
+    answer_to, flags_of, tlvs_of, with_tlvs)
 
 TLV_CODE, TLV_LIMIT, TLV_STRUCK, TLV_ABOUT, TLV_TENANT = 5, 9, 12, 15, 16
 TLV_STATE, TLV_INTERVAL, TLV_WAIT = 34, 50, 51
@@ -19,7 +19,6 @@ class Script:
         self.lose = lambda datagram: False  # a message, before a router gets it
         self.datagram_bytes = 1_472
         self.tells_limit = False  # in the error too-large
-        self.is_old = False  # routers take no packs for a capability, and no repetitions of a feed
         self.struck_max = None  # records of a pack that an error names
         self.idle_seconds = 0  # the interval that routers tell
         self.leaving = set()  # routers that say that they shut down
@@ -39,13 +38,10 @@ class Script:
         return None
 
     def _refusals(self, message):
-        if len(message) > self.datagram_bytes:
-            code = TOO_LARGE, {TLV_LIMIT: self.datagram_bytes.to_bytes(2, "big") * self.tells_limit}
-        elif self.is_old and message[5] & TO_PROVIDER:
-            code = MALFORMED, {}
-        else:
+        if len(message) <= self.datagram_bytes:
             return None
-        return [answer_to(message, ERROR, *code)] * (flags_of(message) & WANT_ERROR)
+        limit = {TLV_LIMIT: self.datagram_bytes.to_bytes(2, "big") * self.tells_limit}
+        return [answer_to(message, ERROR, TOO_LARGE, limit)] * (flags_of(message) & WANT_ERROR)
 
     def change(self, router, answer):
         if answer[3:5] == bytes((ACK, HEARTBEAT)) and self.idle_seconds:

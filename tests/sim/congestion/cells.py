@@ -116,7 +116,7 @@ class Result(NamedTuple):
 
 class Cell(World):
     def __init__(self, core, network, seed):
-        super().__init__(seed, {"c": core}, Agent, routers=2, lease=30)
+        super().__init__(seed, core, Agent, routers=2, lease=30)
         self.network, self.is_warming_up = network, True
         self.links = [Bottleneck(self.clock, max(network.rtt_ms / 2e3, 1e-4)) for _ in range(2)]
         self.fast_peers = []
@@ -124,7 +124,7 @@ class Cell(World):
         self.requests = self.expected = self.needed_bytes = self.ended_at = 0
 
     def agents(self, count, *offers, inside=False):
-        agents = [self.start("c", offers) for _ in range(count)]
+        agents = [self.start(offers) for _ in range(count)]
         for agent in agents:
             library, core = agent.core.c, agent.core.core
             library.set_jumbo_bytes(core, 0)

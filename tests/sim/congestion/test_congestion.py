@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from sim.clients.mixes import HISTORIES, seeds_in_parts
+from sim.clients.seeds import HISTORIES, seeds_in_parts
 
 from . import shapes
 from .cells import Network, measure
@@ -55,11 +55,11 @@ def draw_cell(seed):
                             pick.choice((5, 20, 200)), loss=pick.choice((0, 0, 0.01)))
 
 
-@seeds_in_parts(HISTORIES // 5, mixed=False)
-def test_seeded_cells_lose_nothing_and_bound_their_bytes(cores, seeds):
+@seeds_in_parts(HISTORIES // 5)
+def test_seeded_cells_lose_nothing_and_bound_their_bytes(core, seeds):
     for seed in seeds:
         (shape, *arguments), network = draw_cell(seed)
-        result = measure(cores["c"], shape(*arguments), network, seed)
+        result = measure(core, shape(*arguments), network, seed)
         assert result.lost == result.failovers == 0 and result.cost < 4.5, \
             f"seed {seed}: {shape.__name__}{arguments} on {network}: {result}"
 
@@ -78,13 +78,13 @@ def test_a_sender_that_wakes_up_late_fills_its_uplink(core):
     assert rates.lost == 0 and rates.total >= 0.85 and min(rates.shares) >= 0.4, rates
 
 
-@seeds_in_parts(HISTORIES // 5, mixed=False)
-def test_seeded_topologies_give_each_peer_its_share(cores, seeds):
+@seeds_in_parts(HISTORIES // 5)
+def test_seeded_topologies_give_each_peer_its_share(core, seeds):
     """Flows compete for a full uplink like TCP connections, so not for equal shares. A feed sends
     in bursts, which a short queue drops even if the feed is alone."""
     for seed in seeds:
         topology = draw_topology(seed)
-        rates = measure_rates(cores["c"], topology, seed)
+        rates = measure_rates(core, topology, seed)
         has_own_limits = topology.uplink_mbit > sum(topology.peer_mbit)
         least = 0.5 if has_own_limits and topology.kind != "topics" else 0.2
         assert rates.lost == 0 and min(rates.shares) >= least and rates.total >= 0.55 and \

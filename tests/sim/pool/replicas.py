@@ -58,17 +58,21 @@ class Replica(SlottedProcess):
 class Pool(World):
     def __init__(self, core, seed=1, callers=1, routers=1, secured=False):
         """If it is `secured`, callers belong to tenant b, and replicas to tenant a."""
-        super().__init__(seed, {"c": core, "caller": core}, Replica, routers, lease=30,
+        super().__init__(seed, core, Replica, routers, lease=30,
                          changes=SECURED_SITE if secured else OPEN_SITE)
-        for kind, tenant in (("c", "a"), ("caller", "b")) * secured:
-            secret_file = bytes(self.cluster.secret_files[tenant])
-            self.cores[kind] = partial(core, options=AgentOptions(secret_file=secret_file))
-        self.callers = [self.start("caller") for _ in range(callers)]
+        caller_core = core
+        if secured:
+            self.core, caller_core = self.core_of_tenant("a"), self.core_of_tenant("b")
+        self.callers = [self.start(core=caller_core) for _ in range(callers)]
         self.caller = self.callers[0]
         self.clock.run(3)
 
+    def core_of_tenant(self, tenant):
+        secret_file = bytes(self.cluster.secret_files[tenant])
+        return partial(self.core, options=AgentOptions(secret_file=secret_file))
+
     def add(self, slots=1, offer=JOB, wait=0.3):
-        replica = self.start("c", [offer])
+        replica = self.start([offer])
         replica.set_slots(slots)
         self.clock.run(wait)
         return replica

@@ -40,7 +40,7 @@ def test_the_refusal_of_a_restarted_provider_says_nothing_about_the_old_one(pool
     call = pool.ask(10, first.id, capability=JOB)
     assert pool.clock.run(1, lambda: call.begun)
     first.kill()
-    pool.start("c", ["other"], like=first)
+    pool.start(["other"], like=first)
     pool.settle()
     assert (call.outcome, call.delivered, providers_of(call)) == ("Gone", None, [first])
 

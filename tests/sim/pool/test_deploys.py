@@ -5,7 +5,7 @@ import contextlib
 import pytest
 
 from sim.clients.calls import Call
-from sim.clients.mixes import HISTORIES, seeds_in_parts
+from sim.clients.seeds import HISTORIES, seeds_in_parts
 from sim.clients.wire import ATTEMPT, DEREGISTER, FRAGMENT, PROBE, REPORT, flags_of, payload_of
 from sim.pool.replicas import JOB, RECALL, RECALLED, Pool, providers_of, signal_of
 
@@ -332,11 +332,11 @@ def cancel_if_sent(pool, caller, call):
         caller.later(0, caller.cancel, call)
 
 
-@seeds_in_parts(HISTORIES, mixed=False)
+@seeds_in_parts(HISTORIES)
 @pytest.mark.slow
-def test_rolling_deploys_on_lossy_links_run_each_call_once_and_in_order(cores, seeds):
+def test_rolling_deploys_on_lossy_links_run_each_call_once_and_in_order(core, seeds):
     for seed in seeds:
-        with contextlib.closing(Pool(cores["c"], seed, callers=2, routers=2)) as pool:
+        with contextlib.closing(Pool(core, seed, callers=2, routers=2)) as pool:
             roll_under_load(pool)
             last_start = {}
             for call in pool.calls:

@@ -8,7 +8,6 @@ from functools import partial
 
 import pytest
 
-from sim.clients.c_core import AgentOptions
 from sim.clients.calls import Call
 from sim.clients.policies import DIVERTED, DROPPED, POLICIES, SCAN
 from sim.clients.wire import HEARTBEAT, MESSAGE
@@ -156,9 +155,7 @@ def test_a_request_without_retries_avoids_a_provider_that_has_died_since_its_rep
 
 def test_the_router_selects_if_the_announced_provider_no_longer_accepts_the_caller(core):
     with contextlib.closing(Pool(core, secured=True)) as pool:
-        pool.cores["b"] = partial(
-            core, options=AgentOptions(secret_file=bytes(pool.cluster.secret_files["b"])))
-        busy = pool.start("b", [JOB])
+        busy = pool.start([JOB], core=pool.core_of_tenant("b"))
         busy.set_slots(1)
         pool.clock.run(0.3)
         pool.ask(3), pool.ask(3, conversation=7)

@@ -7,11 +7,11 @@ import random
 import pytest
 
 from sim.clients.calls import Call
-from sim.clients.mixes import HISTORIES, seeds_in_parts
 from sim.clients.processes import Process, World
-from sim.clients.wire import ACK, HEARTBEAT, QUERY, REGISTER, tlvs_of, with_tlvs
+from sim.clients.seeds import HISTORIES, seeds_in_parts
+from sim.clients.wire import HEARTBEAT, QUERY, tlvs_of
 
-NAME, TLV_SINCE, TLV_DEPARTURE, PROBE_WINDOW = "work", 48, 53, 32
+NAME, TLV_SINCE, PROBE_WINDOW = "work", 48, 32
 
 
 class Member(Process):
@@ -28,10 +28,10 @@ class Member(Process):
 
 class Pool(World):
     def __init__(self, core, providers, routers, seed=1, offer=NAME, local_first=False):
-        super().__init__(seed, {"c": core}, Member, routers=routers, lease=30)
+        super().__init__(seed, core, Member, routers=routers, lease=30)
         self.cluster.reload({"capabilities": {"local_first": "yes" if local_first else "no"}})
-        self.callers = [self.start("c") for _ in range(3)]
-        self.providers = [self.start("c", [offer]) for _ in range(providers)]
+        self.callers = [self.start() for _ in range(3)]
+        self.providers = [self.start([offer]) for _ in range(providers)]
         self.clock.run(4)
 
     def cut(self, link, seconds):
@@ -59,24 +59,17 @@ def close(provider):
 @pytest.mark.sampled
 def test_a_lost_request_costs_a_few_frames(core, routers, change, offer):
     with contextlib.closing(Pool(core, 200, routers, offer=offer)) as pool:
-        events = {"none": lambda: None, "join": lambda: pool.start("c", [NAME]),
+        events = {"none": lambda: None, "join": lambda: pool.start([NAME]),
                   "leave": lambda: close(pool.providers[0])}
         assert pool.lose_requests(20, events[change]) < 20
 
 
-@pytest.mark.parametrize("strategy, is_old_router", [("weighted", False), ("sticky", True)])
 @pytest.mark.sampled
-def test_a_wide_search_is_paced(core, strategy, is_old_router):
-    def without_departures(_, answer):
-        is_registered = answer[3:5] == bytes((ACK, REGISTER)) and TLV_DEPARTURE in tlvs_of(answer)
-        return with_tlvs(answer, {TLV_DEPARTURE: b""}) if is_registered else answer
-
+def test_a_wide_search_is_paced(core):
     with contextlib.closing(Pool(core, 150, 1)) as pool:
-        if is_old_router:
-            pool.script.change = without_departures
-        caller = pool.callers[0] = pool.start("c", delay=0.005)
+        caller = pool.callers[0] = pool.start(delay=0.005)
         pool.clock.run(1)
-        assert 150 < pool.lose_requests(5, strategy=strategy) < 2.2 * 150
+        assert 150 < pool.lose_requests(5, strategy="weighted") < 2.2 * 150
         per_round_trip = collections.Counter(at // 0.01 for at in caller.sent_at)
         assert max(per_round_trip.values()) <= PROBE_WINDOW + 10
 
@@ -97,7 +90,7 @@ def test_a_search_goes_on_when_the_query_that_it_waits_for_is_abandoned(core):
 
         caller.call(Call(NAME))
         pool.settle()
-        pool.start("c", [NAME])  # after this change, the router lists all providers
+        pool.start([NAME])  # after this change, the router lists all providers
         pool.clock.run(0.01)
         pool.script.answers = lose_first_query
         abandoned = lose_request()
@@ -114,7 +107,7 @@ def change_pool(pool, pick, share):
         core, clock = provider.core, pool.clock
         change = pick.choice(("join", "join", "close", "kill", "withdraw", "priority", "drain"))
         if change == "join":
-            pool.providers.append(pool.start("c", [NAME]))
+            pool.providers.append(pool.start([NAME]))
         elif change == "priority":
             provider.later(0, core.offer, f"{NAME}@{pick.randrange(100)}", clock.now)
         else:
@@ -124,12 +117,12 @@ def change_pool(pool, pick, share):
              "drain": lambda: pool.cluster.try_command("drain", provider)}[change]()
 
 
-@seeds_in_parts(HISTORIES // 10, mixed=False)
-def test_no_request_runs_twice_while_a_large_pool_changes(cores, seeds):
+@seeds_in_parts(HISTORIES // 10)
+def test_no_request_runs_twice_while_a_large_pool_changes(core, seeds):
     """Most faults lose only the ACKs, so that a search has a first copy to find."""
     for seed in seeds:
         pick = random.Random(seed)
-        with contextlib.closing(Pool(cores["c"], pick.choice((60, 120, 300)), pick.randint(1, 3),
+        with contextlib.closing(Pool(core, pick.choice((60, 120, 300)), pick.randint(1, 3),
                                      seed, local_first=pick.random() < 0.3)) as pool:
             for caller in pool.callers:
                 pool.cut(caller.up if pick.random() < 0.2 else caller.down, pick.uniform(0.1, 0.5))

@@ -18,7 +18,7 @@ class Supervised(Replica):
     def _crash(self):
         self.kill()
         self.clock.after(0.5, lambda: self.world.start(
-            "c", [JOB], self if self.keeps_id else None).set_slots(1))
+            [JOB], self if self.keeps_id else None).set_slots(1))
 
 
 def waiting_last_retry(pool, **options):

@@ -158,7 +158,7 @@ def test_a_call_that_waits_for_its_provider_continues_when_that_dies(pool, kind)
     first.kill()
     waiting = pool.ask(0, to, waits=True, **kind)
     pool.clock.run(0.3)
-    pool.start("c", [JOB], first)
+    pool.start([JOB], first)
     pool.settle()
     assert (running.outcome, waiting.outcome) == ("ok", "ok")
 

@@ -54,7 +54,7 @@ def test_a_drain_ends_with_its_process(pool):
     drained = pool.add()
     pool.cluster.command("drain", drained)
     drained.kill()
-    successor = pool.start("c", [JOB], drained)
+    successor = pool.start([JOB], drained)
     call = pool.ask(0, waits=True)
     pool.settle()
     assert providers_of(call) == [successor]

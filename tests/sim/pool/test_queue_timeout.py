@@ -78,7 +78,7 @@ def test_only_deadlines_missed_by_waiting_cause_advice(pool, core, queue_timeout
                                                        notices):
     texts = []
     options = AgentOptions(notify=Notify(lambda _, error, text: texts.append(text)))
-    pool.cores["c"] = lambda *arguments: core(*arguments, options=options)
+    pool.core = lambda *arguments: core(*arguments, options=options)
     pool.add(slots=8).set_queue_timeout(queue_timeout)
     overload(pool, 15, work, load)
     assert [b"queue_timeout" in text for text in texts] == [True] * notices

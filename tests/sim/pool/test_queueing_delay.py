@@ -53,7 +53,7 @@ def simulate(core, replicas, jobs, seed):
         return [wait_of(call) for call in pool.calls], pool.count(FIND_SLOT) / len(jobs)
 
 
-@pytest.mark.prerelease
+@pytest.mark.bench
 @pytest.mark.parametrize("kind, load, allowance", [("equal", 0.8, 2), ("equal", 0.9, 2.5),
                                                    ("mixed", 0.8, 2), ("single", 0.8, 4.5)])
 def test_the_p99_wait_is_close_to_that_of_a_shared_queue(core, kind, load, allowance):

@@ -115,7 +115,7 @@ def test_requests_of_a_basic_caller_count(pool, slots, gauges):
 
 
 def test_a_pattern_counts_under_its_text_also_after_its_withdrawal(pool):
-    replica = pool.start("c", ["other/*", "tool/*", "tool/0"])
+    replica = pool.start(["other/*", "tool/*", "tool/0"])
     pool.clock.run(1)
     for number in range(200):
         pool.ask(2, to=f"tool/{number}")
@@ -128,7 +128,7 @@ def test_a_pattern_counts_under_its_text_also_after_its_withdrawal(pool):
 
 def test_more_offers_than_fit_one_round_of_reports(pool):
     names = [f"{number:0100}" for number in range(60)]
-    pool.start("c", names)
+    pool.start(names)
     pool.clock.run(1)
     for name in names:
         pool.ask(0, to=name)
@@ -212,7 +212,7 @@ def test_the_final_report_waits_for_a_register_that_may_have_changed_the_session
 @pytest.mark.parametrize("fault, routers", [("restart", 1), ("crash", 2), ("drain", 2)])
 def test_the_next_session_gets_the_gauges_and_nothing_that_was_counted(core, fault, routers):
     with contextlib.closing(Pool(core, routers=routers)) as pool:
-        pool.start("c", [JOB, "slow"])
+        pool.start([JOB, "slow"])
         pool.clock.run(1)
         pool.script.change = lambda _, answer: b"" if answer[4] == STATS_REPORT else answer
         pool.ask(60, to="slow", timeout=90)

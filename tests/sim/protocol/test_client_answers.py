@@ -27,11 +27,11 @@ class Wire:
 
 
 @pytest.fixture(name="scenes")
-def maker_of_scenes(cores):
+def maker_of_scenes(core):
     made = []
 
     def make(providers=1, **link):
-        made.append(Scene(cores, ("c", "c")).begin(providers, **link))
+        made.append(Scene(core).begin(providers, **link))
         made[-1].seconds()
         made[-1].clock.run(2)
         return made[-1], Wire(made[-1])

@@ -11,8 +11,8 @@ from sim.protocol.test_client_simulation import Scene
 
 
 @pytest.fixture(name="scene")
-def caller_and_two_providers(cores):
-    scene = Scene(cores, ("c", "c")).begin(2)
+def caller_and_two_providers(core):
+    scene = Scene(core).begin(2)
     yield scene
     scene.close()
 
@@ -148,7 +148,7 @@ def test_calls_wait_for_their_destination_and_hold_up_no_other(scene, by, header
     scene.clock.run(0.25)
     assert hasty.delivered is False and short.delivered is False
     assert seconds_of(short) == pytest.approx(2, abs=0.002)
-    provider = scene.start("c", ["late"], late)
+    provider = scene.start(["late"], late)
     scene.settle(1.5)
     assert provider.received == calls and {call.outcome for call in calls} == {"ok"}
 
@@ -156,7 +156,7 @@ def test_calls_wait_for_their_destination_and_hold_up_no_other(scene, by, header
 def test_a_call_that_does_not_wait_finds_a_provider_that_others_wait_for(scene):
     scene.ask("late", waits=True)
     scene.clock.run(10)
-    scene.start("c", ["late"])
+    scene.start(["late"])
     scene.clock.run(0.01)
     assert scene.seconds("late") < 0.25
 

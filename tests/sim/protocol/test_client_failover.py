@@ -13,7 +13,7 @@ STRATEGIES = pytest.mark.parametrize("strategy", ["sticky", "weighted"])
 
 @pytest.fixture(name="scene")
 def three_providers(core):
-    with contextlib.closing(Scene({"c": core}, ("c", "c")).begin(3)) as made:
+    with contextlib.closing(Scene(core).begin(3)) as made:
         for _ in range(10):
             made.seconds()
         yield made
@@ -90,7 +90,7 @@ def test_a_provider_that_lacks_a_lost_request_may_leave_without_notice(scene):
 @STRATEGIES
 def test_a_request_backs_off_from_providers_that_are_closing(scene, strategy):
     """Each stays registered, since it cannot deliver a message of its own."""
-    stalled = scene.start("c")
+    stalled = scene.start()
     scene.clock.run(0.5)
     stalled.stall(2)
     for provider in scene.providers:
@@ -122,8 +122,8 @@ def test_an_instant_restart_of_the_providers_router_causes_no_duplicate(scene, s
 @pytest.mark.parametrize("size", [100, 5_000])
 @pytest.mark.parametrize("to_id", [False, True])
 def test_an_agent_does_not_take_requests_for_the_previous_user_of_its_port(core, to_id, size):
-    with contextlib.closing(Scene({"c": core}, ("c", "c")).begin()) as scene:
-        previous, successor = scene.providers[0], scene.start("c", ["other"])
+    with contextlib.closing(Scene(core).begin()) as scene:
+        previous, successor = scene.providers[0], scene.start(["other"])
         scene.clock.run(1)
         previous.stall(60)
         previous.carry_down = successor.carry_down
@@ -135,7 +135,7 @@ def test_an_agent_does_not_take_requests_for_the_previous_user_of_its_port(core,
 @pytest.mark.parametrize("turns", [1, 4])
 @pytest.mark.parametrize("delay", [0.001, 0.1])
 def test_turns_without_retries_move_on_if_their_provider_has_left_unnoticed(core, delay, turns):
-    with contextlib.closing(Scene({"c": core}, ("c", "c")).begin(2, delay=delay)) as scene:
+    with contextlib.closing(Scene(core).begin(2, delay=delay)) as scene:
         first = scene.await_begun(scene.ask(conversation=1, repeat="never"))
         scene.settle()
         scene.script.lose = lambda frame: True

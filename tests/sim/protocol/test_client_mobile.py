@@ -6,7 +6,6 @@ import pytest
 
 from sim.clients.calls import Call
 from sim.clients.gates import ABSENT, BUSY, REFUSES, UNCLEAR, GatedProcess
-from sim.clients.mixes import cores_for
 from sim.clients.processes import Process, World
 from sim.clients.wire import HEARTBEAT, MESSAGE, REGISTER
 
@@ -16,11 +15,11 @@ REGISTERED, LOST = 1, 2  # ph_state
 class Scene(World):
     """A backend on UDP, and a phone."""
 
-    def __init__(self, cores, process=GatedProcess, routers=1, offers=(), seed=1, **link):
-        super().__init__(seed, cores, routers=routers, lease=30)
-        self.backend = self.start("c", ["job"])
+    def __init__(self, core, process=GatedProcess, routers=1, offers=(), seed=1, **link):
+        super().__init__(seed, core, routers=routers, lease=30)
+        self.backend = self.start(["job"])
         self.process = process
-        self.phone = self.start("c", offers, **link)
+        self.phone = self.start(offers, **link)
         self.clock.run(4)
 
     def stream(self, caller, provider):
@@ -35,11 +34,11 @@ class Scene(World):
 
 
 @pytest.fixture(name="scenes")
-def maker_of_scenes(request):
+def maker_of_scenes(core):
     made = []
 
     def make(*arguments, **options):
-        made.append(Scene(cores_for("c", request), *arguments, **options))
+        made.append(Scene(core, *arguments, **options))
         return made[-1]
     yield make
     for scene in made:

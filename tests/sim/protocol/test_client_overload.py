@@ -27,10 +27,10 @@ class Period(NamedTuple):
 
 class Site(processes.World):
     def __init__(self, core: type) -> None:
-        super().__init__(1, {"c": core}, routers=1, lease=30)
+        super().__init__(1, core, routers=1, lease=30)
         for _ in range(PROVIDERS):
-            self.start("c", ["job"])
-        self.caller = self.start("c", delay=0.01, queue=0.2)
+            self.start(["job"])
+        self.caller = self.start(delay=0.01, queue=0.2)
         self.clock.run(3)
 
     def load(self, kind: str, seconds: int, rate: float = CALLS_PER_SECOND) -> Period:

@@ -18,11 +18,11 @@ class Site(World):
     """Routers with the default lease, and their agents."""
 
     def __init__(self, core, routers, told, lease):
-        super().__init__(1, {"": core}, routers=routers, lease=lease)
+        super().__init__(1, core, routers=routers, lease=lease)
         self.script.idle_seconds = told
 
     def add(self, *offers):
-        return self.start("", offers)
+        return self.start(offers)
 
     def requests(self, seconds, kind=None, process=None):
         """Those of the next seconds."""
@@ -292,7 +292,7 @@ def test_a_deregister_follows_the_retry_times_for_four_seconds(sites, named, cou
 def test_an_agent_that_stays_registered_says_so(sites, core, busy_seconds, stays):
     site, notices = sites(), []
     options = AgentOptions(notify=Notify(lambda _, error, text: notices.append(text)))
-    site.cores[""] = functools.partial(core, options=options)
+    site.core = functools.partial(core, options=options)
     agent = idle_agent(site, "work")
     site.script.waits[0, DEREGISTER] = 1.2
     site.clock.after(busy_seconds, site.script.waits.clear)

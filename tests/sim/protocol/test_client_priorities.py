@@ -34,7 +34,7 @@ def cores_that_mix_priorities(core):
                 self.checked.add(priority)
             return message
 
-    yield {"c": Mixing, "peer": Mixing}
+    yield Mixing
     assert Mixing.checked == set(PRIORITIES)
 
 
@@ -43,8 +43,8 @@ def maker_of_a_scene():
     """Returns the scene, and a list that collects all its message frames."""
     made = []
 
-    def begin(cores):
-        scene, frames = Scene(cores, ("c", "c")).begin(2), []
+    def begin(core):
+        scene, frames = Scene(core).begin(2), []
         made.append(scene)
         scene.script.lose = frames.append
         scene.caller.up.loss = scene.caller.down.loss = 0.05
@@ -55,8 +55,8 @@ def maker_of_a_scene():
 
 
 @pytest.mark.parametrize("priority", PRIORITIES)
-def test_every_frame_of_a_call_has_its_priority(cores, begin, priority):
-    scene, frames = begin(cores)
+def test_every_frame_of_a_call_has_its_priority(core, begin, priority):
+    scene, frames = begin(core)
     kinds = [{}, {"size": 50_000, "answer_size": 50_000}, {"parts": 20}, {"work": 2},
              {"headers": {"a": "b"}}, {"gathers": True},
              *[{"is_request": False, "conversation": 1}] * 100]
@@ -81,8 +81,8 @@ def test_batches_keep_priorities_apart_and_conversations_in_order(mixing, begin,
     assert conversation is None or times == sorted(times)
 
 
-def test_unanswered_requests_of_a_basic_caller_are_forgotten(cores, begin):
-    scene, _ = begin(cores)
+def test_unanswered_requests_of_a_basic_caller_are_forgotten(core, begin):
+    scene, _ = begin(core)
     provider, start = scene.providers[0], scene.clock.now
     library, core = provider.core.c, provider.core.core
 

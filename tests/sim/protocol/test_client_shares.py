@@ -11,14 +11,14 @@ from sim.protocol.test_client_simulation import MIB, Scene
 
 
 @pytest.fixture(name="scene")
-def caller_and_provider(cores):
-    scene = Scene(cores, ("c", "c")).begin()
+def caller_and_provider(core):
+    scene = Scene(core).begin()
     yield scene
     scene.close()
 
 
 def greedy(scene, count, tenant=b"", **link):
-    agents = [scene.start("c", **link) for _ in range(count)]
+    agents = [scene.start(**link) for _ in range(count)]
     scene.script.tenants.update((each.id, tenant) for each in agents)
     scene.clock.run(1)
     return agents
@@ -145,6 +145,6 @@ def test_work_stops_only_if_its_caller_is_gone(scene, fate, work, wanted):
     scene.caller.up.cut = fate == "vanishes"
     scene.caller.stall(5) if fate == "stalls" else scene.caller.kill()
     if fate == "restarts":
-        scene.start("c", like=scene.caller)
+        scene.start(like=scene.caller)
     scene.clock.run(work)
     assert call.was_wanted == wanted

@@ -4,7 +4,7 @@ import pytest
 
 from sim.clients.calls import Call
 from sim.clients.history import History
-from sim.clients.mixes import HISTORIES, seeds_in_parts
+from sim.clients.seeds import HISTORIES, seeds_in_parts
 from sim.protocol.test_client_simulation import maker_of_scenes  # noqa: F401  (a fixture)
 
 
@@ -26,12 +26,11 @@ def test_requests_and_answers_pass_a_black_hole(scenes, size, way, length):
     assert len(scene.providers[0].received) == 2
 
 
-@pytest.mark.parametrize("scenes", [("c", "c")], indirect=True)
 @pytest.mark.parametrize("callers", [5, 30])
 def test_replies_to_many_callers_pass_a_black_hole_while_the_rtt_rises(scenes, callers):
     scene = scenes()
     provider = scene.providers[0]
-    others = [scene.start("c") for _ in range(callers)]
+    others = [scene.start() for _ in range(callers)]
     scene.clock.run(3)
     provider.up.delay = 0.1  # which looks like a queue, so the provider sends fewer probes
     scene.clock.run(3)
@@ -41,11 +40,10 @@ def test_replies_to_many_callers_pass_a_black_hole_while_the_rtt_rises(scenes, c
     assert [call.outcome for call in calls] == ["ok"] * callers
 
 
-@pytest.mark.parametrize("scenes", [("c", "c")], indirect=True)
 @pytest.mark.parametrize("after", [3, 3.3, 3.7, 4.1])
 def test_a_reply_passes_a_black_hole_while_other_paths_use_up_the_probes(scenes, after):
     scene = scenes()
-    caller, *others = [scene.start("c") for _ in range(21)]
+    caller, *others = [scene.start() for _ in range(21)]
     scene.clock.run(3)
     scene.providers[0].up.delay = 0.1
     for each in others:
@@ -73,7 +71,6 @@ def test_packs_streams_and_headers_pass_a_black_hole_that_opens_later(scenes):
     assert [call for call in scene.providers[0].received if not call.is_request] == posted
 
 
-@pytest.mark.parametrize("scenes", [("c", "c")], indirect=True)
 def test_a_backlog_that_is_fragmented_anew_completes_one_message_after_another(scenes):
     scene = scenes(delay=0.03)
     to = scene.providers[0].id
@@ -151,9 +148,9 @@ def test_messages_that_are_sent_once_to_a_capability_follow_a_router_s_error(sce
 
 @seeds_in_parts(HISTORIES // 5)
 @pytest.mark.slow
-def test_histories_keep_the_contract_while_paths_become_narrow(cores, seeds):
+def test_histories_keep_the_contract_while_paths_become_narrow(core, seeds):
     for seed in seeds:
-        history = History(seed, cores)
+        history = History(seed, core)
         random = history.random
         for process in random.sample(history.world.processes, 3):
             history.clock.after(random.uniform(0, 2), narrow, process,
@@ -161,7 +158,6 @@ def test_histories_keep_the_contract_while_paths_become_narrow(cores, seeds):
         history.run()
 
 
-@pytest.mark.parametrize("scenes", [("c", "c")], indirect=True)
 def test_a_retried_request_does_not_lower_the_datagram_size_to_the_minimum(scenes):
     scene = scenes(2)
     scene.script.datagram_bytes = 1_300

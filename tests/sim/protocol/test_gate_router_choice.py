@@ -72,27 +72,25 @@ def test_readiness_fails_before_the_clients_are_released(core):
     assert gate.run(0.11, NO_MOVES).status == READY
 
 
-def test_acks_to_clients_show_life_and_an_old_routers_shutdown(core):
+def test_acks_to_clients_show_life(core):
     gate = Scripted(core, 2)
     for _ in range(20):
-        gate.overhear(False)
+        gate.overhear()
         gate.run(1, None, WELL)
     assert gate.moves == []
-    gate.overhear(True)
-    assert gate.run(0.4, NO_MOVES, NO_MOVES).moves == [1]
 
 
 @contextlib.contextmanager
-def site(cores, gates, behind):
+def site(core, gates, behind):
     """The agent that is not `behind` the gates uses UDP, at the last router."""
     class Direct(Process):
         def _carry_up(self, _, datagram):
             super()._carry_up(2, datagram)
-    with contextlib.closing(World(1, cores, routers=3, lease=30)) as world:
+    with contextlib.closing(World(1, core, routers=3, lease=30)) as world:
         world.gates = [Gate(world, routers) for routers in gates]
         for role, offers in ("caller", []), ("provider", ["job"]):
             world.process = BalancedProcess if role in behind else Direct
-            world.start("c", offers)
+            world.start(offers)
         world.clock.run(5)
         yield world
 
@@ -109,8 +107,8 @@ def seconds_for(world, call):
     ("cut_off", [[0, 1, 2]], 4), ("crash", [[0, 1, 2]], 4), ("drain", [[0, 1, 2]], 1),
     ("crash", [[0], [1]], 6)])
 @pytest.mark.sampled
-def test_agents_fail_over(cores, behind, fault, gates, seconds):
-    with site(cores, gates, behind) as world:
+def test_agents_fail_over(core, behind, fault, gates, seconds):
+    with site(core, gates, behind) as world:
         getattr(world.cluster, fault)(0)
         assert seconds_for(world, Call("job", waits=True)) < seconds
         for _ in range(20):
@@ -119,8 +117,8 @@ def test_agents_fail_over(cores, behind, fault, gates, seconds):
         assert world.processes[behind == "provider"].opened == 2
 
 
-def test_a_short_restart_keeps_the_connections(cores):
-    with site(cores, [[0]], "caller, provider") as world:
+def test_a_short_restart_keeps_the_connections(core):
+    with site(core, [[0]], "caller, provider") as world:
         world.cluster.crash(0)
         world.clock.run(3)
         world.cluster.restart(0)
@@ -129,8 +127,8 @@ def test_a_short_restart_keeps_the_connections(cores):
 
 
 @pytest.mark.slow
-def test_a_stream_survives_the_age_limit_at_both_ends(cores):
-    with site(cores, [[0]], "caller, provider") as world:
+def test_a_stream_survives_the_age_limit_at_both_ends(core):
+    with site(core, [[0]], "caller, provider") as world:
         for turn in range(1, 11):
             world.clock.after(0.45 * turn, world.processes[turn % 2].lose_gate, 0, 0)
         seconds_for(world, stream := Call("job", parts=1_500, part_pause=0.004))

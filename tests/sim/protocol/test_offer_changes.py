@@ -27,7 +27,7 @@ class ChangingSite(Site):
         self.refusal = lambda names: None  # returns an error code
         self.script.answers = self._answer_register
         self.process = GatedProcess if gated else self.process
-        self.agent = self.start("", offers, delay=0.02)
+        self.agent = self.start(offers, delay=0.02)
         self.core = self.agent.core
         self.core.receive = self._take_events
         if binding:

@@ -1,15 +1,14 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What cores do about the verdicts of content policies, in virtual time."""
 import collections
-import contextlib
 import struct
 
 import pytest
 
 from sim.clients.damage import run_damaged
-from sim.clients.feeds import NAME, Audience, Malformed
-from sim.clients.mixes import HISTORIES, KINDS, PAIRS, cores_for, seeds_in_parts
+from sim.clients.feeds import NAME, Audience
 from sim.clients.policies import DIVERTED, DROPPED, SCAN, PolicedHistory, Policies
+from sim.clients.seeds import HISTORIES, seeds_in_parts
 from sim.clients.swarm.history import swarm
 from sim.clients.wire import FRAGMENT, OVERLOADED, PROBE, UNAUTHORISED, flags_of, read_tlvs
 from sim.protocol.test_client_packs import frames_to
@@ -21,7 +20,7 @@ def scene_with_policies(scenes):
     scene = scenes()
     scene.policies = Policies(scene.cluster)
     scene.provider, = scene.providers
-    scene.scanner = scene.start(scene.kinds[1], [SCAN])
+    scene.scanner = scene.start([SCAN])
     scene.clock.run(3)
     return scene
 
@@ -33,18 +32,18 @@ def address(scene, by):
 @pytest.mark.parametrize("faults", [False, True])
 @seeds_in_parts(HISTORIES // 10)
 @pytest.mark.slow
-def test_seeded_histories_with_policies_keep_the_contract(cores, seeds, faults):
+def test_seeded_histories_with_policies_keep_the_contract(core, seeds, faults):
     outcomes = set()
     for seed in seeds:
-        with swarm(PolicedHistory, seed, cores, faults=faults) as history:
+        with swarm(PolicedHistory, seed, core, faults=faults) as history:
             outcomes.update(call.outcome for call in history.run().matched)
     assert {"ok", "Refused"} <= outcomes
 
 
 @seeds_in_parts(HISTORIES // 20)
-def test_damaged_verdicts_break_no_core(cores, seeds):
+def test_damaged_verdicts_break_no_core(core, seeds):
     for seed in seeds:
-        assert any(call.text and call.outcome for call in run_damaged(seed, cores, PolicedHistory))
+        assert any(call.text and call.outcome for call in run_damaged(seed, core, PolicedHistory))
 
 
 @pytest.mark.parametrize("by", ["name", "id"])
@@ -111,7 +110,6 @@ def test_only_the_messages_of_a_pack_that_match_are_taken_out(scene, by, convers
             ["Refused" if call.text == DROPPED else "ok" for call in calls]
 
 
-@pytest.mark.parametrize("scenes", PAIRS[:2], indirect=True)  # this core sends
 @pytest.mark.parametrize("is_request", [False, True])
 def test_a_late_fragment_at_the_first_provider_does_not_end_a_redirect(scene, is_request):
     scene.seconds(conversation=7)
@@ -130,7 +128,6 @@ def test_a_late_fragment_at_the_first_provider_does_not_end_a_redirect(scene, is
     assert (call.outcome, scene.scanner.received) == ("ok", [call])
 
 
-@pytest.mark.parametrize("scenes", PAIRS[:2], indirect=True)  # this core sends
 @pytest.mark.parametrize("fragments", [3, 7, 20])
 def test_a_reload_during_a_redirect_does_not_stall_it_on_a_busy_path(scene, fragments):
     """The ACKs of other messages keep the RTO from expiring, which would resend the first frame."""
@@ -146,12 +143,11 @@ def test_a_reload_during_a_redirect_does_not_stall_it_on_a_busy_path(scene, frag
     assert (call.outcome, scene.scanner.received) == ("ok", [call])
 
 
-@pytest.mark.parametrize("scenes", PAIRS[:1], indirect=True)
 @pytest.mark.parametrize("nearer", ["target of a redirect", "provider of the capability"])
 def test_the_rtt_of_a_nearer_agent_does_not_make_random_loss_look_like_congestion(scene, nearer):
     for _ in range(20):
         scene.seconds()
-    far = scene.start("c", ["job"], delay=0.05)
+    far = scene.start(["job"], delay=0.05)
     scene.clock.run(1)
     if nearer == "target of a redirect":
         scene.seconds(far.id, text=DIVERTED)
@@ -250,7 +246,6 @@ def test_dropped_long_messages_leave_room_for_a_harmless_one(scene):
     assert scene.seconds("job", 2 * MIB) < 0.2
 
 
-@pytest.mark.parametrize("scenes", [("c", "c")], indirect=True)
 @pytest.mark.parametrize("size, expression, is_held", [
     (100, "{}", False), (100, "^[0-9:]+{}", False), (100, "{}|absent$", True),
     (100, "^[0-9:]+{}|absent$", True), (100_000, "^[0-9:]+{}|absent$", True)])
@@ -280,11 +275,10 @@ def test_a_long_message_begins_again_after_each_reload(scene, text):
     assert [taker for _, taker in call.begun] == [scene.scanner if text else scene.provider]
 
 
-@pytest.mark.parametrize("scenes", PAIRS[:1], indirect=True)
 def test_a_reload_costs_each_long_message_one_held_retransmission(scene):
     """The router holds a last fragment until it has scanned the message. The sender counts each
     held copy as a loss, which reduces its rate for all messages."""
-    far = scene.start("c", ["job"], delay=0.03)
+    far = scene.start(["job"], delay=0.03)
     scene.clock.run(1)
     scene.seconds(far.id)
     last_fragments = collections.Counter()
@@ -323,9 +317,9 @@ def test_a_message_that_is_dropped_after_it_has_begun_again_is_not_delivered(sce
     assert (call.outcome, call.delivered) == ("Refused", False)
 
 
-@pytest.fixture(name="audience", params=PAIRS)
-def audience_with_policies(request):
-    world = Audience(1, cores_for(request.param, request), request.param[0], KINDS).begin(2)
+@pytest.fixture(name="audience")
+def audience_with_policies(core):
+    world = Audience(1, core).begin(2)
     world.policies = Policies(world.cluster)
     world.clock.run(0.1)
     yield world
@@ -346,9 +340,8 @@ def test_a_feed_loses_only_the_messages_that_match(audience, text, loss):
         assert each.core.missed() == 3
 
 
-@pytest.mark.parametrize("kind", KINDS)
-def test_a_redirected_message_to_all_is_taken_once(audience, kind):
-    scanner = audience.start(kind, [SCAN])
+def test_a_redirected_message_to_all_is_taken_once(audience):
+    scanner = audience.start([SCAN])
     frames = frames_to(scanner)
     audience.clock.run(1)
     audience.sender.send([100], DIVERTED)
@@ -398,8 +391,7 @@ def test_a_listener_joins_only_fragments_that_a_router_has_searched_together(aud
         each.core.input(first, now, 0)
         now += 31 * (forgery == "late")
         for frame in FORGERIES[forgery](second), third:
-            with contextlib.suppress(Malformed):
-                each.core.input(frame, now, 0)
+            each.core.input(frame, now, 0)
         assert (each.core.receive(now) is not None) == (forgery == "none")
 
 

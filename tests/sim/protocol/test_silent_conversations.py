@@ -10,8 +10,8 @@ from sim.protocol.test_client_simulation import Scene
 
 
 @pytest.fixture(name="scene")
-def conversation_with_a_provider(cores):
-    with contextlib.closing(Scene(cores, ("c", "c")).begin(2)) as scene:
+def conversation_with_a_provider(core):
+    with contextlib.closing(Scene(core).begin(2)) as scene:
         scene.silent = scene.await_begun(ask(scene))
         scene.other, = (each for each in scene.providers if each is not scene.silent)
         scene.silent.received.clear()
@@ -121,7 +121,7 @@ def test_no_turn_passes_one_whose_return_by_a_closing_provider_was_lost(scene, s
     closing, unstarted = scene.silent, []
     closing._handle = unstarted.append
     first = ask(scene, "if-gone")
-    stalled = scene.start("c")
+    stalled = scene.start()
     scene.clock.run(0.5)
     stalled.stall(3)
     closing.call(Call(stalled.id, is_request=False))  # keeps the provider registered

@@ -85,9 +85,9 @@ def test_each_option_of_the_c_api_is_drawn_or_has_a_reason(core):
     assert not LISTED - names
     assert {"ph_wait_for", "ph_identity.notify", "PH_NEVER"} <= names
     recorder = Recorder(core.c, enumerators)
-    cores = {"c": type("RecordedCore", (core,), {"c": recorder})}
+    recorded = type("RecordedCore", (core,), {"c": recorder})
     for seed in range(20):
-        with swarm(ChangingHistory, seed, cores, density=0.8) as history, \
+        with swarm(ChangingHistory, seed, recorded, density=0.8) as history, \
                 contextlib.closing(history.without_receipts().world):
             history.clock.run(SECONDS)
         if not (missing := names - LISTED - recorder.used):

@@ -12,7 +12,7 @@ MANY_OFFERS = [f"{'x' * 90}/{number}" for number in range(40)]
 
 @pytest.fixture(name="world")
 def publisher_at_the_first_of_two_routers(core):
-    world = Audience(1, {"c": core}, "c", ["c"], routers=2)
+    world = Audience(1, core, routers=2)
     world.clock.run(3)
     yield world
     world.close()
@@ -34,7 +34,7 @@ def cut_off(world, process, seconds):
 
 
 def subscriber_at(world, router, offers=(NAME,)):
-    subscriber = world.start("c", offers)
+    subscriber = world.start(offers)
     subscriber.unreachable = {0} if router else set()
     world.clock.run(6)
     assert world.cluster.sessions[subscriber.id].router == router
@@ -42,7 +42,7 @@ def subscriber_at(world, router, offers=(NAME,)):
 
 
 def without_the_promise_of_notices(_, answer):
-    """The list of one subscriber, as a router of release 1.2.0 gives it."""
+    """The list of one subscriber, as if its client had not promised outage notices (TLV 55)."""
     entry = tlvs_of(answer).get(TLV_SUBSCRIBER) if answer[3] == QUERY_REPLY else None
     return answer if entry is None else \
         with_tlvs(answer, {TLV_SUBSCRIBER: entry[:16] + bytes([entry[16] & ~NOTIFIED, entry[17]])})
@@ -239,7 +239,7 @@ def test_feeds_take_turns_with_their_queries(world):
 @pytest.mark.slow
 def test_no_subscriber_of_a_thousand_loses_silently_behind_a_starved_router(core):
     """For 10 s the router takes frames for an eighth of the time. It buffers 100 datagrams."""
-    world = Audience(1, {"c": core}, "c", ["c"])
+    world = Audience(1, core)
     world.begin(1_000)
     clock, receive, buffered = world.clock, world.cluster.receive, []
 

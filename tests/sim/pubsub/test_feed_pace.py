@@ -2,18 +2,15 @@
 """The slowest listener sets the pace of a feed only when the sender's history is full."""
 import pytest
 
-from sim.clients.c_core import CCore
 from sim.clients.feeds import Audience
-from sim.clients.mixes import KINDS, PAIRS, cores_for
 
 MIB = 2**20
 WAIT_MAX = 0.05
 
 
-@pytest.fixture(name="world", params=PAIRS[:2])
-def sender_and_four_listeners(request):
-    """The first listener is of the second kind."""
-    world = Audience(1, cores_for(request.param, request), "c", KINDS).begin(4)
+@pytest.fixture(name="world")
+def sender_and_four_listeners(core):
+    world = Audience(1, core).begin(4)
     world.sender.send([100] * 200)
     world.seconds_until_all_have_all()
     world.clock.run(0.5)
@@ -106,12 +103,12 @@ def test_a_listener_that_has_caught_up_sets_the_pace_again(world):
 
 @pytest.mark.parametrize("delay", [0.000_1, 0.03], ids=["near", "far"])
 def test_a_long_message_does_not_stall_a_listener_on_a_narrow_path(world, delay):
-    """A far one is passed before the size goes down. If released, it then misses the message."""
+    """A far one is passed before the size goes down."""
     narrow = world.listeners[0]
     narrow.down.datagram_bytes, narrow.down.delay = 1_072, delay
     world.sender.send([1_300] * 150 + [500_000, 8])
     assert world.clock.run(20, lambda: narrow.accounts_for_all(world.sender))
-    assert narrow.core.missed() <= (delay > 0.01 and not isinstance(narrow.core, CCore))
+    assert narrow.core.missed() == 0
 
 
 def test_closing_waits_for_a_listener_that_was_passed(world):
@@ -146,7 +143,7 @@ def test_a_busy_program_that_holds_many_later_frames_misses_nothing(world):
 
 @pytest.mark.slow
 def test_repetitions_displace_later_frames(core):
-    world = Audience(1, {"c": core}, "c", ["c"]).begin(2)
+    world = Audience(1, core).begin(2)
     world.listeners[0].read_pause = 0.001
     stream(world, 1.5)
     world.seconds_until_all_have_all()
@@ -198,7 +195,7 @@ def test_a_very_slow_program_is_left_behind_when_the_history_is_full(world):
 @pytest.mark.slow
 def test_the_feeds_of_a_sender_share_its_history(world):
     names = [f"bulk/{number}" for number in range(5)]
-    paused, other = [world.start("c", names) for _ in range(2)]
+    paused, other = [world.start(names) for _ in range(2)]
     paused.checks = other.checks = False
     for count in (2, 800):
         world.clock.run(1)

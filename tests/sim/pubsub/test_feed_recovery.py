@@ -7,8 +7,8 @@ import pytest
 
 from frames import HEADER, read_tlvs
 from sim.clients.feeds import Audience
-from sim.clients.mixes import FIRST_SEED
 from sim.clients.policies import Policies
+from sim.clients.seeds import FIRST_SEED
 from sim.clients.wire import FRAGMENT, QUERY, TO_ALL, flags_of, payload_of
 
 RATE_LIMITED = 8
@@ -19,7 +19,7 @@ CAPACITY = {"limit": 100, "uplink": 190}  # messages of 200 bytes per second
 @pytest.fixture(name="world")
 def publisher_at_one_router(core, request):
     seed = getattr(request, "param", 1) + FIRST_SEED
-    with contextlib.closing(Audience(seed, {"c": core}, "c", ["c"])) as world:
+    with contextlib.closing(Audience(seed, core)) as world:
         yield world
 
 
@@ -108,7 +108,7 @@ def test_more_subscribers_than_the_capacity_recover_too(world, bottleneck):
 @pytest.mark.parametrize("world", [1, 2], indirect=True)
 @pytest.mark.slow
 def test_many_topics_recover_too(world, bottleneck):
-    subscribers = [world.start("c", ["user/*"]) for _ in range(4)]
+    subscribers = [world.start(["user/*"]) for _ in range(4)]
     for subscriber in subscribers:
         subscriber.checks = False
     world.clock.run(3)
@@ -123,7 +123,7 @@ def test_many_topics_recover_too(world, bottleneck):
 
 
 def test_a_topic_is_awaited_while_its_publisher_serves_another(world):
-    (subscriber := world.start("c", ["news", "user/0"])).checks = False
+    (subscriber := world.start(["news", "user/0"])).checks = False
     world.clock.run(3)
     publish(world, 10, 1)
     lost = [True, False]  # leaves a gap, and all later frames of the topic are lost too
@@ -225,7 +225,7 @@ def test_topics_without_subscribers_are_cheap_and_no_error(world, topics, error_
 
 def test_idle_feeds_are_released_and_can_continue(world):
     subscriber = world.begin(1).listeners[0]
-    passer_by = world.start("c")
+    passer_by = world.start()
     world.clock.run(1)
     for publisher in (world.sender, passer_by):
         publisher.send([8])
@@ -255,7 +255,7 @@ def test_a_message_after_a_long_pause_reports_the_gap_before_it(world, pause, ou
 
 def test_a_feed_is_retained_after_an_outage_while_a_later_one_is_released(world):
     """A release limits how far back the subscriber counts the gaps of unknown feeds."""
-    subscriber, later = world.begin(1).listeners[0], world.start("c")
+    subscriber, later = world.begin(1).listeners[0], world.start()
     publish(world, 10, 1)
     cut(world, [subscriber.up, subscriber.down], 45)
     world.clock.run(40)
@@ -267,8 +267,8 @@ def test_a_feed_is_retained_after_an_outage_while_a_later_one_is_released(world)
     assert (subscriber.taken, subscriber.told, subscriber.core.missed()) == (12, 1, 1)
 
 
-def test_a_subscriber_that_is_deregistering_delivers_no_duplicate(cores):
-    with contextlib.closing(Audience(1, cores, "c", ["c"])) as world:
+def test_a_subscriber_that_is_deregistering_delivers_no_duplicate(core):
+    with contextlib.closing(Audience(1, core)) as world:
         subscriber, frames = world.begin(1, delay=0.02).listeners[0], []
         world.script.lose = frames.append
         world.sender.send([8])

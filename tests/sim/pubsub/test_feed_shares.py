@@ -12,8 +12,8 @@ PART, OTHER = 32768, b"o" * 16
 
 
 @pytest.fixture(name="world")
-def sender_and_two_listeners(cores):
-    world = Audience(1, cores, "c", ["c"]).begin(2)
+def sender_and_two_listeners(core):
+    world = Audience(1, core).begin(2)
     world.carried = []
     world.script.lose = world.carried.append
     world.sender.send([1_000] * 100)

@@ -6,13 +6,13 @@ import itertools
 import pytest
 
 from sim.clients.feeds import Audience
-from sim.clients.mixes import FIRST_SEED
+from sim.clients.seeds import FIRST_SEED
 from sim.clients.wire import QUERY, REPORT, TO_PROVIDER, flags_of
 
 
 @pytest.fixture(name="world")
 def publisher_at_one_router(core):
-    with contextlib.closing(Audience(1 + FIRST_SEED, {"c": core}, "c", ["c"])) as world:
+    with contextlib.closing(Audience(1 + FIRST_SEED, core)) as world:
         yield world
 
 

@@ -27,7 +27,7 @@ AGENT_OPTIONS = {
 SHARED_OPTIONS = {
     "slots": (1, 1, 2, 5), "pattern": ("j*", "j?[a-c]"), "secret_file": (True,),
     "rate_limit": (1_000, 5_000), "to_provider": (True,), "conversation_names": (True,),
-    "old_routers": (True, False), "queue_timeout": (0.003, 0.1, 1)}
+    "queue_timeout": (0.003, 0.1, 1)}
 OPTIONS = CALL_OPTIONS | REQUEST_OPTIONS | AGENT_OPTIONS | SHARED_OPTIONS
 
 

@@ -89,7 +89,7 @@ def revocation(history):
                 assert at < since + REVOCATION_SECONDS or not provider.was_undisturbed(since) or \
                     history.world.cluster.crashed_at, f"{call} has started although it is forbidden"
     if history.draws.shared["secret_file"]:
-        history.plan(ask, [history.world.start("c", tenant="b")])
+        history.plan(ask, [history.world.start(tenant="b")])
 
 
 OPERATIONS = (agent_drain, agent_remove, router_outage, new_policy, throttling, revocation)
