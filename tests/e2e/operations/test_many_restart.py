@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A router with so many agents that it takes the ways for large tables at its end and its start."""
+"""A router with so many agents that it takes the ways for large tables at its start."""
 import pytest
 
 from lab.crowd import Crowd, crowd_port
 
 pytestmark = pytest.mark.slow
 
-AGENTS = 10_500  # above kKeptAsStoreMax and SavedAgents::kHerdMin
+AGENTS = 10_500  # above SavedAgents::kHerdMin
 PATIENCE = 180.0
 
 
