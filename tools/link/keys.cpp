@@ -53,12 +53,8 @@ std::expected<Keys, std::string> Keys::open(const std::string& file, Claim claim
     if (file.empty() || claim == Claim::always || (claim == Claim::if_free && !is_taken)) {
         return keys;
     }
-    if (claim != Claim::as_second_agent) {
-        keys.lock.reset();
-    }
-    return read_key("").transform([&](const ph_key& made) {
-        return Keys{made, *key, std::move(keys.lock)};
-    });
+    return read_key("").transform(
+        [&](const ph_key& made) { return Keys{.own = made, .owner = *key}; });
 }
 
 }  // namespace posthaste::link

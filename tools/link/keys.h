@@ -2,8 +2,8 @@
 // Keys: the key with which this process registers, and the key that the lists of others name.
 //
 // An id belongs to one process at a time, but an MCP client starts a process for each server. So
-// the first one to lock the key file takes its id. Each further one makes a new key, and the file's
-// key certifies that. `expose` always does so, and leaves the id of the file to ServiceId.
+// the first `connect` to lock the key file takes its id. Each further one makes a new key, and the
+// file's key certifies that. So does every `expose`, unless the router refuses the new key.
 #pragma once
 
 #include <posthaste.h>
@@ -24,7 +24,7 @@ struct Keys {
     controlplane::Descriptor lock;
 
     // When the process registers the id of the file's key.
-    enum class Claim : std::uint8_t { always, if_free, as_second_agent, never };
+    enum class Claim : std::uint8_t { always, if_free, never };
 
     // Without a file the key is new.
     [[nodiscard]] static std::expected<Keys, std::string> open(const std::string& file,

@@ -60,8 +60,7 @@ int run(const Options& options) {
         ::prctl(PR_SET_DUMPABLE, 0);
     }
     return run(options,
-               options.verb == Options::Verb::connect ? Keys::Claim::if_free
-                                                      : Keys::Claim::as_second_agent);
+               options.verb == Options::Verb::connect ? Keys::Claim::if_free : Keys::Claim::never);
 }
 
 }  // namespace

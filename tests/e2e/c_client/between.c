@@ -29,15 +29,29 @@ static void pass_on(void* other_side, const ph_datagram* datagram) {
     ph_core_send_datagram(ph_sockets_core(to->sockets), &copy, now());
 }
 
+/* Answers as a provider that runs under its listed id. tools/link/README.md has the format. */
+static void introduce(ph_core* core, const ph_message* request) {
+    const struct {
+        char prefix[18]; /* its terminator is the rejection code 0 */
+        ph_id process, service, host;
+        uint8_t certificate_lengths[4], priority[2];
+        ph_id server;
+    } answer = {.prefix = "posthaste-link/2!",
+                .process = ph_core_id(core),
+                .service = ph_core_id(core),
+                .priority = {0, 50}};
+
+    ph_core_reply(core, request, &answer, sizeof answer, false, now());
+}
+
 static void work(struct side* side) {
-    static const char kAnswer[] = "posthaste-link/1!";
     ph_core* const core = ph_sockets_core(side->sockets);
     ph_sockets_read(side->sockets);
     ph_sockets_work(side->sockets);
     for (ph_event event; ph_core_event(core, &event); ph_free(event.message)) {
         if (event.kind == PH_MESSAGE) {
             side->peer = event.message->from;
-            ph_core_reply(core, event.message, kAnswer, sizeof kAnswer - 1, false, now());
+            introduce(core, event.message);
         } else if (event.kind == PH_STATE && event.state == PH_REGISTERED) {
             fputs("registered\n", stderr);
         }

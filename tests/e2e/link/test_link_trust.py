@@ -6,7 +6,7 @@ import pytest
 
 from lab.link_site import Program, listening_router
 from testkit.c_programs import program_of
-from testkit.link_ends import NAME, Host, Key, await_reset, both_ways
+from testkit.link_ends import NAME, Host, Key, Server, await_reset, both_ways
 
 
 def rewrite(link, file, text, line):
@@ -39,6 +39,18 @@ def test_a_key_reaches_the_server_only_while_it_is_listed(lab, laptop):
 
     rewrite(server.link, friend.list, "", "lists no ids")
     await_reset(*of_friend)
+
+
+def test_one_trusted_provider_is_found_among_many_others(lab, laptop):
+    """No provider is listed under the id of its key, and the routers prefer the untrusted ones."""
+    key, foreign, stranger = Key(lab, "trusted"), Key(lab, "foreign"), Server(laptop)
+    links = [laptop.link("expose", f"{NAME}@{50 + number // 2}*1000", "--allow-anyone",
+                         *(foreign.option if number % 2 else ()), stranger.port)
+             for number in range(24)]
+    for link in links:
+        link.offering()
+    server = laptop.provider(*key.option, name=f"{NAME}@10*1")
+    assert laptop.caller("--trust", key.list).reach(server, stranger)[0] is server
 
 
 @pytest.mark.slow

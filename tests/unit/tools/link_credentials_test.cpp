@@ -107,7 +107,7 @@ TEST(LinkIntroduction, counts_only_from_the_service_or_with_its_certificate) {
     EXPECT_FALSE(Introduction::from_answer(own.to_answer(), own.process));
 }
 
-TEST(LinkIntroduction, adds_priority_and_server_after_two_certificates) {
+TEST(LinkIntroduction, has_priority_and_server_after_two_certificates) {
     const ph_key process = read_key("").value();
     const ph_key service = read_key("").value();
     Introduction own{.process = id_of(ph_key_id(process.public_key)),
@@ -116,13 +116,15 @@ TEST(LinkIntroduction, adds_priority_and_server_after_two_certificates) {
          {std::pair(own.service, std::vector<Certificate>()),
           std::pair(own.process, Credentials::make(process, service)->chain())}) {
         own = {.process = own.process, .service = own.service, .chain = chain};
-        const std::string earlier = own.to_answer();
-        EXPECT_FALSE(Introduction::from_answer(earlier, from).value().priority);
         own.priority = 1000;
         own.server = id_of({{3}});
         const std::string answer = own.to_answer();
-        const std::string empty_certificates(chain.empty() ? 4 : 0, '\0');
-        EXPECT_TRUE(answer.starts_with(earlier + empty_certificates + "\x03\xe8"));
+        std::size_t priority_at = kAnswer2.size() + 1 + 3 * sizeof(ph_id) + 2 + 2;  // two lengths
+        for (const Certificate& certificate : chain) {
+            priority_at += certificate.size();
+        }
+        EXPECT_EQ(answer.substr(priority_at), "\x03\xe8\x03" + std::string(15, '\0'));
+        EXPECT_FALSE(Introduction::from_answer(answer.substr(0, answer.size() - 1), from));
         const Introduction read = Introduction::from_answer(answer + "later", from).value();
         EXPECT_EQ(read.priority, 1000);
         EXPECT_EQ(read.server, own.server);

@@ -5,6 +5,8 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <format>
+#include <ranges>
 
 #include "tools/client/c/frames/router_text.h"
 #include "tools/daemon/log.h"
@@ -61,20 +63,19 @@ std::string AgentOptions::tls_files() const {
          {std::pair("&ca=", ca_file), {"&cert=", cert_file}, {"&key=", cert_key_file}}) {
         text += file.empty() ? "" : key;
         for (const unsigned char each : file) {
-            constexpr std::string_view kDigits = "0123456789abcdef";
-            text += {'%', kDigits[each >> 4], kDigits[each & 15]};
+            text += std::format("%{:02x}", each);
         }
     }
     return text;
 }
 
 std::string AgentOptions::router_list() const {
-    std::string list;
-    for (const std::string& router : split_routers(routers)) {
+    const auto label_of = [](const std::string& router) {
         std::array<char, ROUTER_LABEL_BYTES> label{};
-        list.append(list.empty() ? "" : ",").append(router_label(router.c_str(), label.data()));
-    }
-    return list;
+        return std::string(router_label(router.c_str(), label.data()));
+    };
+    return split_routers(routers) | std::views::transform(label_of) | std::views::join_with(',') |
+           std::ranges::to<std::string>();
 }
 
 bool AgentOptions::has_only_loopback() const {

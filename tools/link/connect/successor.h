@@ -10,14 +10,14 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <tuple>
+#include <utility>
 #include <vector>
 
 #include "tools/link/connect/search.h"
 
 namespace posthaste::link {
 
-// Whether `found` certainly exposes the same server as `lost`.
+// Whether `found` exposes the same server as `lost`.
 [[nodiscard]] bool has_same_server(const Provider& lost, const Provider& found);
 
 class SuccessorSearch {
@@ -35,8 +35,8 @@ class SuccessorSearch {
     ~SuccessorSearch();
 
   private:
-    // A higher one wins: certainly the same server, then the same key, then the priority.
-    using Rank = std::tuple<bool, bool, std::uint16_t>;
+    // A higher one wins: the same key first, then the priority.
+    using Rank = std::pair<bool, std::uint16_t>;
 
     void list();
     void ask(const Id& offerer, std::uint16_t priority);

@@ -9,8 +9,8 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
+#include <format>
 #include <fstream>
 #include <string>
 
@@ -40,20 +40,16 @@ namespace {
 // As /proc/net/tcp and tcp6 show a socket that listens (proc(5)).
 std::string row_of(const SocketAddress& address) {
     const bool is_v4 = address.any.sa_family == AF_INET;
-    std::array<char, 16> text{};
     std::string row = ": ";
     for (std::size_t word = 0; word < (is_v4 ? 1U : 4U); ++word) {
-        std::snprintf(text.data(),
-                      text.size(),
-                      "%08X",
-                      is_v4 ? address.v4.sin_addr.s_addr : address.v6.sin6_addr.s6_addr32[word]);
-        row += text.data();
+        row += std::format(
+            "{:08X}", is_v4 ? address.v4.sin_addr.s_addr : address.v6.sin6_addr.s6_addr32[word]);
     }
-    std::snprintf(text.data(), text.size(), ":%04X ", ntohs(address.v4.sin_port));
-    return row + text.data() + std::string(is_v4 ? 8 : 32, '0') + ":0000 0A";
+    return std::format(
+        "{}:{:04X} {:0{}}:0000 0A", row, ntohs(address.v4.sin_port), 0, is_v4 ? 8 : 32);
 }
 
-// For kernels and emulators without sock_diag(7). It takes longer.
+// qemu-user, which runs the tests for arm64, refuses sock_diag(7) sockets. This takes longer.
 bool is_listed_in_proc(const SocketAddress& address) {
     const auto wildcard = [&](sa_family_t family) {
         return row_of({.v6 = {.sin6_family = family, .sin6_port = address.v4.sin_port}});

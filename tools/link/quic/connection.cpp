@@ -206,7 +206,7 @@ bool Connection::send_packets(Time now) {
     return true;
 }
 
-// The whole packet leaves too, since earlier releases take no pieces.
+// The whole packet accompanies its pieces, since loss alone can make a path seem narrow.
 void Connection::send_last_packet(Time now) {
     const auto send = [&](Bytes bytes) {
         return context_.agent.send_datagram({for_library(peer_),

@@ -15,8 +15,7 @@ namespace posthaste::link {
 
 // Each stream may hold so much in each direction.
 inline constexpr std::size_t kStreamBytes = 256 << 10;
-// A fast stream on a long path grows up to this, while the reserve lasts. Earlier releases send
-// without a GapLimit. Random loss leaves a gap for a quarter of these 3 500 packets at most.
+// A fast stream on a long path grows up to this, while the reserve lasts.
 inline constexpr std::size_t kStreamBytesMax = 4608 << 10;
 inline constexpr std::size_t kReserveBytes = 128 << 20;
 // QUIC cannot take back a window. So a stream that has given its window back may still get that

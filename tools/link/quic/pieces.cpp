@@ -10,7 +10,7 @@ namespace posthaste::link {
 namespace {
 
 // A long header with a version that QUIC reserves (RFC 9000, 15), and a connection id of an
-// impossible length. So links of earlier releases drop a piece.
+// impossible length. So no QUIC packet is mistaken for a piece.
 constexpr std::array<std::uint8_t, 6> kMark = {0xc0, 0x5a, 0x4a, 0x5a, 0x4a, 0xff};
 constexpr std::size_t kTagBytes = sizeof(std::uint64_t);
 constexpr std::size_t kIndexAt = kMark.size() + kTagBytes;
