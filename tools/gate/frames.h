@@ -32,7 +32,7 @@ using FrameBytes = std::span<const std::uint8_t>;
 [[nodiscard]] FrameBytes in_payload(FrameBytes frame, routing::Tlv type);
 // Zero: the frame names no lease.
 [[nodiscard]] std::chrono::milliseconds lease_in(FrameBytes frame);
-// Whether this response of a router tells its agents to leave.
+// Whether this response to a hello says that the router is shutting down.
 [[nodiscard]] bool says_draining(FrameBytes frame);
 
 [[nodiscard]] std::vector<std::uint8_t> make_hello(const routing::AgentId& source,

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/gate/reports.h"
 
+#include <ranges>
+
 namespace posthaste::gate {
 
 namespace {
@@ -135,10 +137,10 @@ std::string metrics_text(const Common& common, bool is_ready, const Validities& 
 }
 
 std::string connection_json(const Connection& connection) {
-    std::string agents;
-    for (const routing::AgentId& id : connection.agents()) {
-        agents += (agents.empty() ? "" : ", ") + quoted(id.to_text());
-    }
+    const auto agents =
+        connection.agents() |
+        std::views::transform([](const routing::AgentId& id) { return quoted(id.to_text()); }) |
+        std::views::join_with(std::string_view(", ")) | std::ranges::to<std::string>();
     return "{\"client\": " + quoted(connection.client()) + ", \"certificate\": " +
            (connection.subject().empty() ? "null" : quoted(connection.subject())) +
            ", \"source\": " + quoted(connection.source()) + ", \"agents\": [" + agents + "]}";

@@ -19,8 +19,6 @@ enum {
     CONFIRM_CUT_OFF_MS = 600,
     CONFIRM_RETURN_MS = 3000, /* for a router that the gate has left within AVOID_MS */
     AVOID_MS = 10000,
-
-    DRAIN_NOTICE_MS = 1000, /* how long a shutdown notice to a client stays valid */
 };
 
 static uint64_t silence_of(const struct router_choice* choice, unsigned router) {
@@ -34,29 +32,21 @@ void choice_probe_answered(struct router_choice* choice,
     health->has_answered = true;
     health->heard_ms = choice->now_ms;
     health->condition = condition;
-    if (condition == WELL) {
-        health->drains_until_ms = 0;
-    }
 }
 
-void choice_client_answered(struct router_choice* choice, bool drains) {
+void choice_client_answered(struct router_choice* choice) {
     struct router_health* const health = &choice->routers[choice->current];
     health->has_answered = true;
     health->heard_ms = choice->now_ms;
-    if (drains) {
-        health->drains_until_ms = choice->now_ms + DRAIN_NOTICE_MS;
-    }
 }
 
-/* A router that is cut off also tells clients to leave, but still takes registrations. */
 enum condition choice_condition(const struct router_choice* choice, unsigned router) {
     const struct router_health* const health = &choice->routers[router];
     const unsigned limit_ms = router == choice->current ? UNRESPONSIVE_MS : 3 * choice->interval_ms;
     if (!health->has_answered || silence_of(choice, router) >= limit_ms) {
         return UNRESPONSIVE;
     }
-    const bool drains = choice->now_ms < health->drains_until_ms && health->condition != CUT_OFF;
-    return drains ? SHUTTING_DOWN : health->condition;
+    return health->condition;
 }
 
 static unsigned confirmation_ms(const struct router_choice* choice, unsigned router) {
@@ -121,8 +111,7 @@ enum choice_status choice_status_of(const struct router_choice* choice) {
         return CHOICE_SILENT;
     }
     /* A shutdown that is part of a quick restart does not fail the readiness check. */
-    const bool drains = health->condition == SHUTTING_DOWN ||
-                        choice_condition(choice, choice->current) == SHUTTING_DOWN;
+    const bool drains = health->condition == SHUTTING_DOWN;
     return drains && choice->now_ms >= choice->healthy_ms + NOT_READY_MS ? CHOICE_DRAINING
                                                                          : CHOICE_READY;
 }

@@ -21,7 +21,6 @@ struct router_health {
     uint64_t heard_ms;
     uint64_t better_for_ms; /* than the current router, without interruption */
     uint64_t avoided_until_ms;
-    uint64_t drains_until_ms;
 };
 
 struct router_choice {
@@ -44,8 +43,8 @@ enum choice_status {
 /* Call it before each round of probes. True: `current` has changed. */
 bool choice_tick(struct router_choice* choice);
 void choice_probe_answered(struct router_choice* choice, unsigned router, enum condition condition);
-/* The current router has responded to a client. `drains`: it has told the client to leave. */
-void choice_client_answered(struct router_choice* choice, bool drains);
+/* The current router has responded to a client. */
+void choice_client_answered(struct router_choice* choice);
 enum condition choice_condition(const struct router_choice* choice, unsigned router);
 enum choice_status choice_status_of(const struct router_choice* choice);
 #pragma GCC visibility pop
