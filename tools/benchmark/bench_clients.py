@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 """Measures the client libraries through a router: on high-latency, lossy and slow paths, with many
-agents, when a provider crashes, and compared with an earlier release. Needs root for namespaces.
+agents, when a provider crashes, and compared with the last release. Needs root for namespaces.
 
 The router has af_packet ports (clients/network.py). Caller and provider use the same library, with
 its public interface and default settings. A figure is `-` if its request failed or timed out.
@@ -46,7 +46,6 @@ from lab.laboratory import ROOT, Laboratory
 from lab.router import AdminError
 from testing import earlier_release
 
-EARLIER = "0.1.0"
 FAILURES = (RuntimeError, OSError, AssertionError, AdminError, earlier_release.MissingCommit,
             earlier_release.BuildFailure)
 
@@ -86,7 +85,7 @@ def rows(earlier: str) -> dict[str, Row]:
     }
 
 
-def titles(earlier: str = EARLIER) -> dict[str, str]:
+def titles(earlier: str = earlier_release.VERSION) -> dict[str, str]:
     return {name: row.title for name, row in rows(earlier).items()}
 
 
@@ -103,7 +102,7 @@ def main() -> int:
     parser = row_command.parser_of("clients", __doc__, titles())
     parser.add_argument("--clients", type=pathlib.Path, metavar="CHECKOUT",
                         help="source tree whose Python package and built C library to measure")
-    parser.add_argument("--earlier", default=EARLIER, metavar="RELEASE|CHECKOUT",
+    parser.add_argument("--earlier", default=earlier_release.VERSION, metavar="RELEASE|CHECKOUT",
                         help="release whose clients are the baseline (%(default)s)")
     options = row_command.parse(parser)
     return row_command.run("clients", titles(options.earlier), options, measure, FAILURES)

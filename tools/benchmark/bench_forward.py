@@ -81,7 +81,7 @@ PROGRAM = "tools/benchmark/posthaste-bench"
 
 def folder_or_commit(word: str) -> pathlib.Path | str:
     is_folder = os.path.isdir(word)
-    return pathlib.Path(word).resolve() if is_folder else word or rival_builds.REFERENCE_RELEASE
+    return pathlib.Path(word).resolve() if is_folder else word or earlier_release.VERSION
 
 
 def parser_of_own_options() -> argparse.ArgumentParser:
@@ -91,10 +91,10 @@ def parser_of_own_options() -> argparse.ArgumentParser:
                         metavar="KIND,...", help="port types for the router binary (%(default)s)")
     parser.add_argument("--reference", nargs="?", const="", type=folder_or_commit,
                         metavar="RELEASE|COMMIT|BUILD",
-                        help="compare each row with a release (default: "
-                        f"{rival_builds.REFERENCE_RELEASE}), a later commit or a build folder")
+                        help=f"compare each row with release {earlier_release.VERSION} (the "
+                        "default), a later commit or a build folder")
     parser.add_argument("--earlier", nargs="?", const="", metavar="BUILD",
-                        help=f"also run the release {earlier_release.RELEASE[:7]}, or the router "
+                        help=f"also run release {earlier_release.VERSION}, or the router "
                         "of this build folder: on pcap replay and, as root, on tagged heartbeats")
     parser.add_argument("--heartbeat-agents", type=int, default=16_384, metavar="N",
                         help="agents with keys, for --earlier (%(default)s)")
@@ -128,8 +128,6 @@ def rival_options(own: argparse.Namespace, known: argparse.Namespace) -> list[st
     elif own.reference is not None:
         commit = rival_builds.commit_of(own.reference)
         words.append(f"--reference-worker={rival_builds.reference_worker(commit)}")
-        words += [f"--reference-release={release}"
-                  for release, name in earlier_release.RELEASES.items() if name == commit]
     if known.l3fwd is None and (known.traffic == "requests" or known.variants is not None):
         if program := rival_builds.l3fwd():
             words.append(f"--l3fwd={program}")
@@ -164,7 +162,7 @@ def measure_program(bench: list[str], own: argparse.Namespace,
             builds=builds, testpmd=known.testpmd, ini=given["ini"], agents=given["agents"],
             frames=given["replay_frames"], repeat=given["repeat"], seconds=given["seconds"],
             core=given["core"], other_core=others[0] if others else given["core"],
-            earlier_name=own.earlier or earlier_release.RELEASE[:7])
+            earlier_name=own.earlier or earlier_release.VERSION)
         if kinds := [kind for kind in own.ports if kind in KINDS]:
             measure_ports(lab.folder, dataclasses.replace(options, builds=builds_for_ports(own)),
                           kinds, findings)

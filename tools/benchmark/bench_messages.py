@@ -159,7 +159,7 @@ def parse() -> argparse.Namespace:
     rival("--alone", action="store_true", help="measure only Posthaste")
     rival("--nats-py", type=nats_package, metavar="FOLDER", help="a clone of nats-io/nats.py")
     rival("--earlier", metavar="RELEASE|CHECKOUT",
-          help="compare with this release's clients instead of NATS, for example 0.2.0")
+          help=f"compare with the clients of {earlier_release.VERSION} or a checkout, not NATS")
     add("--own-router", action="store_true", help="with --earlier: also use its router")
     add("--verbose", action="store_true", help="print each run and its CPU times to stderr")
     add("--router", type=pathlib.Path, metavar="PROGRAM", help="alternative posthaste binary")
@@ -219,8 +219,7 @@ def earlier_of(options: argparse.Namespace) -> Iterator[Earlier | None]:
         return
     build = None
     if options.own_router:
-        commit = earlier_release.RELEASES.get(options.earlier)
-        build = (earlier_release.build_of(commit) if commit else
+        build = (earlier_release.build_of() if options.earlier == earlier_release.VERSION else
                  pathlib.Path(options.earlier, "build-release").resolve())
     with earlier_libraries(options.earlier) as libraries:
         yield Earlier(libraries, build)

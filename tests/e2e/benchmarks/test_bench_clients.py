@@ -11,15 +11,15 @@ from testing import earlier_release
 pytestmark = pytest.mark.bench
 
 bench = command("clients", "--quick")
-NEED_FIRST_RELEASE = ("idle-costs", "small", "megabyte")
+NEED_LAST_RELEASE = ("idle-costs", "small", "megabyte")
 
 
 @pytest.mark.parametrize("row", [
     "long", "overhead", "loss", "narrow", "senders", "age", "idle",
     pytest.param("killed", marks=pytest.mark.timed),  # the kill must precede a 2 s request timeout
-    *(pytest.param(row, marks=pytest.mark.prerelease) for row in NEED_FIRST_RELEASE)])
+    *NEED_LAST_RELEASE])
 def test_each_case_of_a_row_has_a_figure(build: pathlib.Path, row: str) -> None:
-    if row in NEED_FIRST_RELEASE:
+    if row in NEED_LAST_RELEASE:
         try:
             earlier_release.full_name(earlier_release.RELEASE)
         except earlier_release.MissingCommit as missing:

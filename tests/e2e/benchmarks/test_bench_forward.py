@@ -25,7 +25,7 @@ def test_the_program_forwards_the_capture_beside_another_build_and_testpmd(build
     assert report["ratios"]["rate_to_earlier"]["value"] > 0
     assert report["ratios"]["heartbeat_time_to_earlier"]["goal_is"] == "at most"
     assert ("replay_rate_to_io" in report["ratios"]) == bool(shutil.which("dpdk-testpmd"))
-    assert any("runs with shed = no" in note for note in report["notes"])
+    assert report["ratios"]["rate_to_earlier"]["goal"] == 0.98
 
 
 @pytest.mark.parametrize("port", ["memif", pytest.param("af_xdp", marks=pytest.mark.real_root)])

@@ -187,11 +187,11 @@ def test_the_stand_in_is_named_and_a_folder_takes_its_place(bench, tmp_path):
 @pytest.mark.bench
 def test_an_earlier_release_takes_the_place_of_nats(bench):
     try:
-        earlier_release.full_name(earlier_release.RELEASES["0.2.0"])
+        earlier_release.full_name(earlier_release.RELEASE)
     except earlier_release.MissingCommit as missing:
         pytest.skip(str(missing))
     done = bench("--quick", "--json", "--only", "agent,asyncio", "--buffers", "default",
-                 "--earlier", "0.2.0")
+                 "--earlier", earlier_release.VERSION)
     assert done.returncode == 0, done.stderr
     assert [(line["earlier"]["expected"], line["earlier"]["lost"], line["goal"]) for line in
             json.loads(done.stdout)["tables"][0]["lines"]] == [(100, 0, 1), (5, 0, 1)]

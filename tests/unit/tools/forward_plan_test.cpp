@@ -77,16 +77,12 @@ TEST(forward_plan, the_options_as_json_give_another_process_the_same_scenarios) 
               settings_of(plan.rig.scenarios.back().config));
 }
 
-TEST(forward_plan, goals_follow_the_vector_width_of_each_scenario) {
-    const auto goals = [](unsigned lanes) {
-        const ForwardPlan plan =
-            plan_forward({.variants = {"tags", "burst_1", "avx2"}, .vector_lanes = lanes}).value();
-        std::vector<double> all(plan.rig.scenarios.size());
-        std::ranges::transform(plan.rig.scenarios, all.begin(), goal_to_reference);
-        return all;
-    };
-    EXPECT_EQ(goals(16), (std::vector{1.5, 1.55, 1.0, 1.35}));
-    EXPECT_EQ(goals(8), (std::vector{1.35, 1.2, 1.0, 1.35}));
+TEST(forward_plan, only_the_avx2_variant_has_its_own_vector_width) {
+    const ForwardPlan plan =
+        plan_forward({.variants = {"tags", "avx2"}, .vector_lanes = 16}).value();
+    std::vector<unsigned> lanes(plan.rig.scenarios.size());
+    std::ranges::transform(plan.rig.scenarios, lanes.begin(), &Scenario::vector_lanes);
+    EXPECT_EQ(lanes, (std::vector{16U, 16U, 8U}));
 }
 
 TEST(forward_plan, one_provider_is_compared_with_the_same_number_of_agents) {

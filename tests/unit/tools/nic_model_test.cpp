@@ -147,13 +147,13 @@ TEST(nic_model, trials_and_results_survive_their_text_form) {
     NicResult result;
     in >> trial >> result;
     std::ostringstream out;
-    out << trial << ' ' << result;
+    out << to_text(trial) << ' ' << result;
     EXPECT_EQ(out.str(), text);
 }
 
 TEST(nic_model, optional_fields_survive_the_text_form) {
     std::stringstream text;
-    text << NicTrial{.has_descriptor_status = false} << '\n'
+    text << to_text(NicTrial{.has_descriptor_status = false}) << '\n'
          << NicResult{.delivered_shares = {0, 0.5, 1}};
     NicTrial trial;
     NicResult result;

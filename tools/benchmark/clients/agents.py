@@ -6,9 +6,9 @@ the earlier release has too. client_agents.cpp is the same with the C library.
     (asyncio|blocking) ask ROUTER CAPABILITY AGENTS
 
 Each prints "ready" when it is registered. A provider answers with the request's data, or with none,
-or prints "holding" and never answers. `work` is for `tools/bench shares`, and needs the present
-library. It takes 0.2 ms for a message, answers "s COUNT BYTES" with such parts, and echoes other
-requests. A caller reads a line for each round:
+or prints "holding" and never answers. `work` is for `tools/bench shares`. It takes 0.2 ms for a
+message, answers "s COUNT BYTES" with such parts, and echoes other requests. A caller reads a line
+for each round:
 
     REQUESTS AT_ONCE BYTES SECONDS TIMEOUT
 

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // client-agents: the providers and callers of `tools/bench clients`, with the C library.
 // clients/agents.py is the same in Python, and describes the input and the output.
-#define PH_NO_INTERRUPTS  // the program must also start with the library of the earlier release
-#include <dlfcn.h>
 #include <posthaste.h>
 
 #include <algorithm>
@@ -50,11 +48,8 @@ void say(const char* line) {
     std::fflush(stdout);
 }
 
-// Opens the agent as a program does that was compiled for the loaded library.
 ph_agent* open_agent(const char* router, const ph_options* options) {
-    void* const newer = dlsym(RTLD_DEFAULT, "ph_open_interruptible");
-    const auto open = newer != nullptr ? reinterpret_cast<decltype(&ph_open)>(newer) : &ph_open;
-    ph_agent* const agent = open(router, options);
+    ph_agent* const agent = ph_open(router, options);
     if (agent == nullptr) {
         std::perror("client-agents: ph_open");
         std::_Exit(1);
@@ -63,14 +58,11 @@ ph_agent* open_agent(const char* router, const ph_options* options) {
 }
 
 void send_parts(ph_agent* agent, const ph_message* request, std::string_view count_and_bytes) {
-    // The earlier library lacks this function.
-    static const auto reply_part =
-        reinterpret_cast<decltype(&ph_reply_part)>(dlsym(RTLD_DEFAULT, "ph_reply_part"));
     std::size_t count = 0;
     std::size_t bytes = 0;
     std::istringstream(std::string(count_and_bytes)) >> count >> bytes;
     const std::string part(bytes, 'x');
-    while (count > 0 && reply_part(agent, request, part.data(), bytes, nullptr) == PH_OK) {
+    while (count > 0 && ph_reply_part(agent, request, part.data(), bytes, nullptr) == PH_OK) {
         --count;
     }
 }

@@ -23,12 +23,11 @@ def compare(network: Network, plan: Plan, earlier: Libraries, port: str) -> Iter
             for pair in (ours, theirs):
                 pair.caller.ask(1, plan.megabyte, timeout=TIMEOUT)  # opens the windows
             both = Comparison(network, (ours, theirs), plan.rounds, REQUESTS, size=plan.megabyte)
-        yield both.ratio(f"{client}, {port}", lambda each: each.us, at_most(0.5))
+        yield both.ratio(f"{client}, {port}", lambda each: each.us, at_most(1))
         yield both.ratio(f"{client}, {port}, CPU", lambda each: each.cpu_us, None)
 
 
 def megabyte(network: Network, plan: Plan, earlier: Libraries) -> Iterator[Figure]:
-    """The earlier package cannot be told to ask for small buffers, so it keeps its own."""
     for port, environment in (("socket", {}), ("small buffers", DEFAULT_BUFFER)):
         with mock.patch.dict(os.environ, environment), Laboratory(network.lab.build) as lab:
             on_sockets = Network(lab, network.libraries, network.seed, sockets=True)

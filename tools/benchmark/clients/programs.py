@@ -49,13 +49,12 @@ class Libraries(NamedTuple):
 
 @contextlib.contextmanager
 def earlier_libraries(name: str) -> Iterator[Libraries]:
-    """name: a release, which is taken from the history, or the folder of a checkout."""
-    if name not in earlier_release.RELEASES:
+    """name: the last release, which is taken from the history, or the folder of a checkout."""
+    if name != earlier_release.VERSION:
         yield Libraries.of(pathlib.Path(name))
         return
     with tempfile.TemporaryDirectory(prefix="posthaste-clients-") as folder:
-        yield Libraries.of(earlier_release.clients_of(pathlib.Path(folder),
-                                                      earlier_release.RELEASES[name]))
+        yield Libraries.of(earlier_release.clients_of(pathlib.Path(folder)))
 
 
 class Result(NamedTuple):

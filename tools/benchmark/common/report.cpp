@@ -2,9 +2,8 @@
 #include "tools/benchmark/common/report.h"
 
 #include <algorithm>
-#include <array>
 #include <cmath>
-#include <cstdio>
+#include <format>
 #include <utility>
 
 #include "tools/benchmark/common/machine.h"
@@ -28,46 +27,32 @@ Interval range_of(const Row& row) {
 
 std::string line_of(const Row& row, const std::string& unit) {
     const auto [low, high] = range_of(row);
-    std::array<char, 256> text;
-    std::snprintf(text.data(),
-                  text.size(),
-                  "  %-34s %8.2f ns/%s %8.2f M%ss/s   (%.2f to %.2f ns)",
-                  row.title.c_str(),
-                  row.cost(),
-                  unit.c_str(),
-                  row.millions_per_s(),
-                  unit.c_str(),
-                  low,
-                  high);
-    const std::string line = text.data();
-    if (!row.fast_path) {
-        return line + "\n";
-    }
-    std::snprintf(text.data(), text.size(), "  fast path %.0f %%\n", 100 * *row.fast_path);
-    return line + text.data();
+    const std::string line =
+        std::format("  {0:34} {1:8.2f} ns/{2} {3:8.2f} M{2}s/s   ({4:.2f} to {5:.2f} ns)",
+                    row.title,
+                    row.cost(),
+                    unit,
+                    row.millions_per_s(),
+                    low,
+                    high);
+    return row.fast_path ? std::format("{}  fast path {:.0f} %\n", line, 100 * *row.fast_path)
+                         : line + "\n";
 }
 
 std::string line_of(const Ratio& ratio) {
-    std::array<char, 256> text;
-    std::snprintf(text.data(), text.size(), "  %-58s %6.2f", ratio.title.c_str(), ratio.value);
-    std::string line = text.data();
+    std::string line = std::format("  {:58} {:6.2f}", ratio.title, ratio.value);
     if (const double ns = ratio.denominator_ns; ns != 0) {
-        std::snprintf(text.data(), text.size(), " = %.1f / %.1f ns", ratio.value * ns, ns);
-        line += text.data();
+        line += std::format(" = {:.1f} / {:.1f} ns", ratio.value * ns, ns);
     }
     if (ratio.interval) {
         const auto [low, high] = *ratio.interval;
-        std::snprintf(text.data(), text.size(), "  (95%% CI %.2f to %.2f)", low, high);
-        line += text.data();
+        line += std::format("  (95% CI {:.2f} to {:.2f})", low, high);
     }
     if (ratio.goal != 0) {
-        std::snprintf(text.data(),
-                      text.size(),
-                      "  goal: at %s %.2f%s",
-                      ratio.at_most ? "most" : "least",
-                      ratio.goal,
-                      ratio.reached() ? "" : "  (missed)");
-        line += text.data();
+        line += std::format("  goal: at {} {:.2f}{}",
+                            ratio.at_most ? "most" : "least",
+                            ratio.goal,
+                            ratio.reached() ? "" : "  (missed)");
     }
     return line + "\n";
 }

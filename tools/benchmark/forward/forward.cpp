@@ -4,8 +4,7 @@
 #include <rte_eal.h>
 
 #include <CLI/CLI.hpp>
-#include <array>
-#include <cstdio>
+#include <format>
 #include <vector>
 
 #include "dataplane/fast_path/fast_path.h"
@@ -26,30 +25,27 @@ namespace posthaste::tools {
 namespace {
 
 std::string heading_of(const ForwardOptions& options) {
-    std::array<char, 320> text;
-    std::snprintf(text.data(),
-                  text.size(),
-                  "forward: %u agents, uniform, %s to %s, IPv%u, %s sender%s, bursts of %u, "
-                  "%u byte payload, %s checksums, %s pages\n"
-                  "%u repetitions of %.2f s in slices of %.0f ms, core %u, %s",
-                  options.agents,
-                  options.ingress.c_str(),
-                  options.egress.c_str(),
-                  options.ip,
-                  options.senders.c_str(),
-                  options.senders == "one" ? "" : "s",
-                  *options.burst,
-                  *options.payload,
-                  options.checksums == "nic" ? "NIC" : "software",
-                  options.hugepages ? "2 MiB" : "4 KiB",
-                  options.repeat,
-                  *options.seconds,
-                  1e3 * Schedule::sliced(options.repeat, *options.seconds).seconds,
-                  options.core,
-                  options.vector_lanes == 16  ? "vectors of 16 frames (AVX-512)"
-                  : options.vector_lanes == 8 ? "vectors of 8 frames (AVX2)"
-                                              : "no fast path");
-    std::string heading = text.data();
+    std::string heading = std::format(
+        "forward: {} agents, uniform, {} to {}, IPv{}, {} sender{}, bursts of {}, "
+        "{} byte payload, {} checksums, {} pages\n"
+        "{} repetitions of {:.2f} s in slices of {:.0f} ms, core {}, {}",
+        options.agents,
+        options.ingress,
+        options.egress,
+        options.ip,
+        options.senders,
+        options.senders == "one" ? "" : "s",
+        *options.burst,
+        *options.payload,
+        options.checksums == "nic" ? "NIC" : "software",
+        options.hugepages ? "2 MiB" : "4 KiB",
+        options.repeat,
+        *options.seconds,
+        1e3 * Schedule::sliced(options.repeat, *options.seconds).seconds,
+        options.core,
+        options.vector_lanes == 16  ? "vectors of 16 frames (AVX-512)"
+        : options.vector_lanes == 8 ? "vectors of 8 frames (AVX2)"
+                                    : "no fast path");
     if (dataplane::widest_vector_lanes() < 16) {
         heading += "; this CPU lacks AVX-512";
     }
@@ -128,9 +124,6 @@ void add_comparison_options(CLI::App& command, ForwardOptions& options) {
                     options.reference_worker,
                     "forward-worker of another build, which runs each scenario, too")
         ->check(CLI::ExistingFile);
-    command.add_option("--reference-release",
-                       options.reference_release,
-                       "the release of --reference-worker, which selects the goals");
     command
         .add_option("--vector-lanes",
                     options.vector_lanes,

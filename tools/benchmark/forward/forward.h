@@ -46,7 +46,6 @@ struct ForwardOptions {
     bool overload = false;
     bool one_priority = false;
     bool json = false;
-    std::string reference_release{};     // of reference_worker, if known; it selects the goals
     std::string nic_model = "auto";      // or off, throughput, full; run_forward() resolves "auto"
     std::vector<unsigned> rx_rings{};    // empty: each build's default for NICs
     std::vector<unsigned> pauses_us{};   // empty: no pause

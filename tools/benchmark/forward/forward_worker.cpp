@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // forward-worker: runs the scenarios of `posthaste-bench forward` in slices for that program, so
 // that two builds of the router can be compared. rival_builds.py links it with the libraries of
-// an earlier release; see release_calls.h.
+// the reference commit.
 //
 // Its argument has the options as JSON. It speaks slice_protocol.h, with three more commands:
 //   load KEY         chooses the scenario, and prints kRingAnswer with the size of its ring
@@ -52,8 +52,7 @@ void serve_slices(ForwardOptions options) {
     while (std::cout << kSlicePrompt << std::flush && std::cin >> command) {
         if (command == "load" && std::cin >> argument) {
             loaded = load_scenario(*rig, argument);
-            std::cout << kRingAnswer << ' ' << rig->scenarios()[*loaded].rx_ring << ' '
-                      << kWorkerRevision << '\n';
+            std::cout << kRingAnswer << ' ' << rig->scenarios()[*loaded].rx_ring << '\n';
         } else if (NicTrial trial; command == "trial" && loaded && std::cin >> trial) {
             const NicResult result = rig->trial(*loaded, trial);
             std::cout << kTrialAnswer << ' ' << result << '\n';

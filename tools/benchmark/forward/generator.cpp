@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstring>
 #include <span>
 #include <string>
@@ -93,7 +94,7 @@ void Generator::write_as(unsigned count, Place place) noexcept {
                 _mm_or_si128(destination, _mm_and_si128(id_to(seeds), form.agent_mask)));
         put_raw(message + kSourceAt, id_from(seeds));
         put_raw(message + kConversationAt, item.to | (lap & form.lap_mask));
-        put_raw(message + kMessageIdAt, __builtin_bswap64(first_id + i));
+        put_raw(message + kMessageIdAt, std::byteswap(first_id + i));
     }
 }
 
@@ -264,7 +265,7 @@ void Generator::seal(const Link& link) {
             link.partial_checksums
                 ? ~routing::fold_checksum(head.pseudo_sum)
                 : routing::fold_checksum(routing::ones_sum(written, head.pseudo_sum)));
-        tape_[i].checksum = __builtin_bswap16(checksum == 0 ? std::uint16_t{0xffff} : checksum);
+        tape_[i].checksum = std::byteswap(checksum == 0 ? std::uint16_t{0xffff} : checksum);
     }
     next_ = 0;
 }

@@ -16,7 +16,8 @@ import sys
 import uuid
 
 from benchmark.forward.findings import Findings, Ratio, paired_ratios
-from benchmark.forward.replay_bench import MeasuredRouter, ReplayOptions, worker_settings
+from benchmark.forward.replay_bench import (
+    REFERENCE_GOAL, MeasuredRouter, ReplayOptions, worker_settings)
 from lab.keyed import HELLO, Prover
 from lab.laboratory import Laboratory, client
 from lab.namespaces import link, wait_until
@@ -66,7 +67,7 @@ class KeyedHost:
         self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 2**20)
         self.socket.connect(("10.1.0.1", client.PORT))
         self.socket.settimeout(20.0)
-        settings = worker_settings(options, build)
+        settings = worker_settings(options)
         settings.setdefault("dataplane", {})["shed"] = False  # the ring is full on purpose
         settings["agents"] = {"agents_max": max(options.agents, agents),
                               "lease_default_ms": 3_600_000}
@@ -142,7 +143,7 @@ def measure_heartbeats(lab: Laboratory, options: ReplayOptions, agents: int,
             cycles[build].append(host.cycles_of_a_heartbeat())
     findings.ratios["heartbeat_time_to_earlier"] = Ratio(
         f"tagged heartbeat: time vs {options.earlier_name}",
-        paired_ratios(cycles["posthaste"], cycles["earlier"]), 0.4, at_most=True)
+        paired_ratios(cycles["posthaste"], cycles["earlier"]), 1 / REFERENCE_GOAL, at_most=True)
     told = ", ".join(f"{options.name_of(build)} {statistics.median(each):.0f}"
                      for build, each in cycles.items())
     findings.notes.append(f"a heartbeat of one of {agents} agents over veth, with shed = no, in "

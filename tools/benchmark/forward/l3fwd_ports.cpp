@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
@@ -73,20 +74,20 @@ class FlowSource {
         tape.reserve(kTapeFrames);
         while (tape.size() < kTapeFrames) {
             tape.push_back(
-                __builtin_bswap32((16U << 24) + static_cast<unsigned>(random() % flows) * step));
+                std::byteswap((16U << 24) + static_cast<unsigned>(random() % flows) * step));
         }
         tape_ = tape.data();
         rte_ether_hdr ethernet{};
-        ethernet.ether_type = __builtin_bswap16(RTE_ETHER_TYPE_IPV4);
+        ethernet.ether_type = std::byteswap<std::uint16_t>(RTE_ETHER_TYPE_IPV4);
         rte_ipv4_hdr ip{};
         ip.version_ihl = RTE_IPV4_VHL_DEF;
-        ip.total_length = __builtin_bswap16(frame_bytes_ - kIpAt);
+        ip.total_length = std::byteswap<std::uint16_t>(frame_bytes_ - kIpAt);
         ip.time_to_live = 64;
         ip.next_proto_id = IPPROTO_UDP;
-        ip.src_addr = __builtin_bswap32(10U << 24 | 9);
-        const rte_udp_hdr udp{__builtin_bswap16(5'000),
-                              __builtin_bswap16(4'747),
-                              __builtin_bswap16(frame_bytes_ - kUdpAt),
+        ip.src_addr = std::byteswap(10U << 24 | 9);
+        const rte_udp_hdr udp{std::byteswap<std::uint16_t>(5'000),
+                              std::byteswap<std::uint16_t>(4'747),
+                              std::byteswap<std::uint16_t>(frame_bytes_ - kUdpAt),
                               0};
         std::memcpy(headers_.data(), &ethernet, sizeof ethernet);
         std::memcpy(headers_.data() + kIpAt, &ip, sizeof ip);

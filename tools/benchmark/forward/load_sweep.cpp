@@ -5,6 +5,7 @@
 #include <array>
 #include <cmath>
 #include <cstdio>
+#include <format>
 
 #include "tools/benchmark/forward/nic_timing.h"
 
@@ -188,17 +189,13 @@ nlohmann::ordered_json LoadSweep::describe_load(const SweepSeries& series,
         }
         return sum;
     };
-    std::array<char, 128> line;
-    std::snprintf(line.data(),
-                  line.size(),
-                  "    %17.2f %11.1f %9.1f %12.1f %8.3f%%\n",
-                  series.load_at(step),
-                  median_of(&NicResult::median_us),
-                  median_of(&NicResult::p99_us),
-                  median_of(&NicResult::mean_burst),
-                  100 * median_of(&NicResult::loss));
     text += step == 0 ? "    offered Mframes/s   median us    p99 us   mean burst      loss\n" : "";
-    text += line.data();
+    text += std::format("    {:17.2f} {:11.1f} {:9.1f} {:12.1f} {:8.3f}%\n",
+                        series.load_at(step),
+                        median_of(&NicResult::median_us),
+                        median_of(&NicResult::p99_us),
+                        median_of(&NicResult::mean_burst),
+                        100 * median_of(&NicResult::loss));
     return {{"load_percent", kLoadPercents[step]},
             {"offered_mframes_per_s", to_thousandths(series.load_at(step))},
             {"median_us", to_thousandths(median_of(&NicResult::median_us))},
@@ -217,19 +214,16 @@ nlohmann::ordered_json LoadSweep::describe(const SweepSeries& series, std::strin
     const char* const build = subject.is_reference ? "reference" : "current";
     const auto [least, most] = std::ranges::minmax(series.zero_loss());
     const double interrupted = series.interrupted_ns / series.elapsed_ns;
-    std::array<char, 256> line;
-    std::snprintf(line.data(),
-                  line.size(),
-                  "  %s build, ring of %u, pause of %u us: zero-loss throughput %.2f Mframes/s "
-                  "(%.2f to %.2f), interrupted %.1f%%\n",
-                  build,
-                  subject.rx_ring,
-                  subject.pause_us,
-                  median(series.zero_loss()),
-                  least,
-                  most,
-                  100 * interrupted);
-    text += line.data();
+    text += std::format(
+        "  {} build, ring of {}, pause of {} us: zero-loss throughput {:.2f} Mframes/s "
+        "({:.2f} to {:.2f}), interrupted {:.1f}%\n",
+        build,
+        subject.rx_ring,
+        subject.pause_us,
+        median(series.zero_loss()),
+        least,
+        most,
+        100 * interrupted);
     auto loads = nlohmann::ordered_json::array();
     for (std::size_t step = 0; options_.with_latency && step < kLoadPercents.size(); ++step) {
         loads.push_back(describe_load(series, step, text));
@@ -284,16 +278,13 @@ void LoadSweep::add_results(Report& report) const {
             {"rounds", options_.repetitions},
             {"pause_period_ms", kPausePeriodNs / 1e6},
             {"interruption_us", to_thousandths(interruption_us)}};
-    std::array<char, 256> heading;
-    std::snprintf(heading.data(),
-                  heading.size(),
-                  "modelled NIC: Poisson arrivals, tail drop, checksum offload; trials of %.0f ms, "
-                  "medians of %u\n"
-                  "  A stall above %.0f us (more with a backlog) is excluded as an interruption.\n",
-                  options_.trial_ms,
-                  options_.repetitions,
-                  interruption_us);
-    report.details += heading.data();
+    report.details += std::format(
+        "modelled NIC: Poisson arrivals, tail drop, checksum offload; trials of {:.0f} ms, "
+        "medians of {}\n"
+        "  A stall above {:.0f} us (more with a backlog) is excluded as an interruption.\n",
+        options_.trial_ms,
+        options_.repetitions,
+        interruption_us);
     for (const SweepSeries& series : series_) {
         json["results"].push_back(describe(series, report.details));
     }

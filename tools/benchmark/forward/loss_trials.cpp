@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
+#include <format>
 #include <utility>
 
 namespace posthaste::tools {
@@ -36,9 +37,7 @@ struct LossRow {
 };
 
 std::string percentage(double share) {
-    std::array<char, 16> text;
-    std::snprintf(text.data(), text.size(), "%.1f", 100 * share);
-    return text.data();
+    return std::format("{:.1f}", 100 * share);
 }
 
 std::string in_column(std::string text) {

@@ -93,7 +93,7 @@ def measure_beside_l3fwd(recorded: pathlib.Path, options: ReplayOptions, l3fwd: 
                                                           cables.near)
             else:
                 store = shutil.copy(recorded / "agents.db", lab.folder)
-                settings = stored_settings(store, options, name, cables.near)
+                settings = stored_settings(store, options, cables.near)
                 settings["eal"] = {"hugepages": True, "cores": [options.other_core, options.core]}
                 near = MeasuredRouter(lab, options, name, settings).launched()
                 near.send_signal(signal.SIGCONT)  # memif connects only to a running server

@@ -8,6 +8,7 @@
 #include <rte_ethdev.h>
 
 #include <array>
+#include <bit>
 #include <cstdio>
 #include <cstring>
 #include <fstream>
@@ -49,8 +50,8 @@ std::vector<std::string> read_capture(const char* path) {
 // As in l3fwd.cpp: from port 5000 to port 4747 of 16.0.0.0 plus the flow's number.
 void address_flow(std::string& frame, std::uint32_t flow) {
     constexpr std::size_t kDestinationAt = 30;
-    const std::array<std::uint32_t, 2> words = {__builtin_bswap32(16U << 24 | flow),
-                                                __builtin_bswap32(5'000U << 16 | 4'747)};
+    const std::array<std::uint32_t, 2> words = {std::byteswap(16U << 24 | flow),
+                                                std::byteswap(5'000U << 16 | 4'747)};
     std::memcpy(&frame[kDestinationAt], words.data(), sizeof words);
 }
 

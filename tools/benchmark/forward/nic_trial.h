@@ -5,6 +5,7 @@
 
 #include <array>
 #include <cstdint>
+#include <format>
 #include <istream>
 #include <ostream>
 #include <string>
@@ -59,10 +60,14 @@ struct NicResult {
     }
 };
 
-inline std::ostream& operator<<(std::ostream& out, const NicTrial& trial) {
-    return out << trial.load << ' ' << trial.length_ns << ' ' << trial.pause_ns << ' '
-               << trial.frame_ns << ' ' << trial.seed
-               << (trial.has_descriptor_status ? "" : " no_status");
+[[nodiscard]] inline std::string to_text(const NicTrial& trial) {
+    return std::format("{:g} {:g} {:g} {:g} {}{}",
+                       trial.load,
+                       trial.length_ns,
+                       trial.pause_ns,
+                       trial.frame_ns,
+                       trial.seed,
+                       trial.has_descriptor_status ? "" : " no_status");
 }
 
 inline std::istream& operator>>(std::istream& in, NicTrial& trial) {

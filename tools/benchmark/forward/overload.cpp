@@ -2,7 +2,7 @@
 #include "tools/benchmark/forward/overload.h"
 
 #include <algorithm>
-#include <cstdio>
+#include <format>
 #include <string>
 
 namespace posthaste::tools {
@@ -90,9 +90,7 @@ void OverloadRun::add_results(Report& report) const {
     }
     std::string note = "twice the load, share of the offered frames:";
     const auto add = [&report, &note](const std::string& key, const std::vector<double>& shares) {
-        std::array<char, 64> text;
-        std::snprintf(text.data(), text.size(), " %s %.2f", key.c_str(), median(shares));
-        note += text.data();
+        note += std::format(" {} {:.2f}", key, median(shares));
         report.more["overload"][key] = median(shares);
     };
     for (std::size_t i = 0; mixed_ && i < kPriorityParts.size(); ++i) {

@@ -15,7 +15,8 @@ import sys
 
 from benchmark.forward.findings import Findings, Ratio, Row, Slice, paired_ratios
 from benchmark.forward.replay_bench import (
-    SINK, SPARE_MBUFS, MeasuredRouter, ReplayOptions, capture_device, stored_settings)
+    REFERENCE_GOAL, SINK, SPARE_MBUFS, MeasuredRouter, ReplayOptions, capture_device,
+    stored_settings)
 from lab.laboratory import Laboratory
 from lab.namespaces import NeedsRoot, link
 from lab.replay import BOX_MAC
@@ -71,7 +72,7 @@ def measure_kind(lab: Laboratory, recorded: pathlib.Path, options: ReplayOptions
         print(f"forward: starting {title}", file=sys.stderr)
         if name in options.builds:
             store = shutil.copy(recorded / "agents.db", lab.folder / f"{name}.db")
-            settings = stored_settings(store, options, name, cables.near)
+            settings = stored_settings(store, options, cables.near)
             near = routers[key] = MeasuredRouter(lab, options, name, settings, cables.namespace)
         else:
             near = testpmd(cables.near, 2 * SPARE_MBUFS, (options.other_core, options.core),
@@ -84,7 +85,7 @@ def measure_kind(lab: Laboratory, recorded: pathlib.Path, options: ReplayOptions
         turns[key] = functools.partial(delivered_ns, near, sender)
         turns[key](options.seconds)  # the links come up
     slices = findings.measure_in_turn(turns, options.repeat, options.seconds)
-    for name, title, goal in (("reference", "the reference", 1.0),
+    for name, title, goal in (("reference", "the reference", REFERENCE_GOAL),
                               ("testpmd_io", "testpmd io", None)):
         if f"{kind}_{name}" in slices:
             findings.ratios[f"{kind}_to_{name}"] = Ratio(

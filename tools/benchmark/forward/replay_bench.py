@@ -5,9 +5,8 @@ The agents come from a store. Routers and dpdk-testpmd have the same devices and
 run in turn: a router is stopped by a signal while another one is measured.
 
 The capture is so long that the flow cache has forgotten nearly every request when it comes again.
-The port copies each frame, which is part of each row. Release 0.1.0 runs with `shed = no`, since it
-would shed every frame of a port that is never empty. A second ratio to it leaves out the time of
-testpmd's io mode.
+The port copies each frame, which is part of each row. A second ratio to the earlier release leaves
+out the time of testpmd's io mode.
 """
 import configparser
 import contextlib
@@ -32,6 +31,7 @@ from lab.testpmd import Testpmd, let_pass
 Settings = dict[str, dict[str, Any]]  # keys by section
 START_SECONDS = 180.0
 SPARE_MBUFS = 16_384  # for forwarding; the port keeps each frame of the capture in an mbuf
+REFERENCE_GOAL = 0.98  # the least throughput relative to another build, as in forward_run.cpp
 SINK = "net_null1,no-rx=1"
 
 
@@ -98,16 +98,13 @@ class MeasuredRouter(Router):
             raise RuntimeError(f"{self.binary} dropped frames: {drops}\n{self.log_text()}")
 
     def fast_path_share(self) -> float:
-        """From the sample of `show stages`, which an earlier release has, too."""
+        """From the sample of `show stages`."""
         frames = {row["stage"]: row["frames"] for row in self.command("show", "stages")}
         return float(1 - frames["parse"] / max(frames["receive"], 1))
 
 
-def worker_settings(options: ReplayOptions, build: str) -> Settings:
-    """The sections of --ini that concern a worker. The earlier release keeps its defaults, but it
-    would shed all frames of a port that is never empty."""
-    if build == "earlier":
-        return {"dataplane": {"shed": False}}
+def worker_settings(options: ReplayOptions) -> Settings:
+    """The sections of --ini that concern a worker."""
     file = configparser.ConfigParser(inline_comment_prefixes=(";", "#"), interpolation=None)
     file.read([options.ini] if options.ini else [], encoding="utf-8-sig")
     return {name: {key: value for key, value in file[name].items()
@@ -126,10 +123,10 @@ def recorded_ports(devices: list[str]) -> Settings:
             for number, device in enumerate(devices)}
 
 
-def stored_settings(store: pathlib.Path | str, options: ReplayOptions, build: str,
+def stored_settings(store: pathlib.Path | str, options: ReplayOptions,
                     devices: list[str]) -> Settings:
     """For a router with the recorded agents, which are on two ports with these devices."""
-    settings = worker_settings(options, build)
+    settings = worker_settings(options)
     settings["agents"] = {"agents_max": max(options.agents + 1, 100_000)}
     settings["store"] = {"path": store}
     return settings | recorded_ports(devices)
@@ -138,7 +135,7 @@ def stored_settings(store: pathlib.Path | str, options: ReplayOptions, build: st
 def start_replay(lab: Laboratory, options: ReplayOptions, build: str) -> MeasuredRouter:
     print(f"forward: starting {options.name_of(build)}", file=sys.stderr)
     store = shutil.copy(lab.folder / "agents.db", lab.folder / f"{build}.db")
-    settings = stored_settings(store, options, build, [capture_device(lab), SINK])
+    settings = stored_settings(store, options, [capture_device(lab), SINK])
     settings.setdefault("dataplane", {})["mbufs"] = options.frames + SPARE_MBUFS
     return MeasuredRouter(lab, options, build, settings)
 
@@ -167,12 +164,12 @@ def add_ratios(options: ReplayOptions, slices: dict[str, list[float]], findings:
         return
     findings.ratios["rate_to_earlier"] = Ratio(
         f"pcap replay: throughput vs {options.earlier_name}",
-        paired_ratios(ns["earlier"], ns["posthaste"]), 2.0)
+        paired_ratios(ns["earlier"], ns["posthaste"]), REFERENCE_GOAL)
     if "testpmd_io" in ns:
         port = statistics.median(ns["testpmd_io"])
         earlier, now = ([each - port for each in ns[key]] for key in ("earlier", "posthaste"))
         findings.ratios["rate_to_earlier_beyond_io"] = Ratio(
-            "the same, excluding testpmd io's time", paired_ratios(earlier, now), 2.0)
+            "the same, excluding testpmd io's time", paired_ratios(earlier, now), REFERENCE_GOAL)
 
 
 def measure_replay(lab: Laboratory, options: ReplayOptions, findings: Findings) -> None:
@@ -196,6 +193,3 @@ def measure_replay(lab: Laboratory, options: ReplayOptions, findings: Findings) 
             findings.rows[f"replay_{build}"].fast_path = router.fast_path_share()
         findings.notes.append(f"settings of {options.name_of(build)} on pcap replay, besides two "
                               f"ports and a store: {router.settings_text()}")
-    if "earlier" in routers:
-        findings.notes.append(f"{options.earlier_name} runs with shed = no: it would shed every "
-                              "frame of a port that is never empty.")

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstring>
 #include <fstream>
 #include <thread>
@@ -87,7 +88,7 @@ std::expected<void, std::string> fill_store(controlplane::Store& store,
     // SQLite is several times as fast if the keys come in order.
     std::vector<std::pair<std::uint32_t, std::uint32_t>> numbers;
     for (std::uint32_t number = 0; number <= population.agents; ++number) {
-        numbers.emplace_back(__builtin_bswap32(agent_seed(number)), number);
+        numbers.emplace_back(std::byteswap(agent_seed(number)), number);
     }
     std::ranges::sort(numbers);
     const auto await = [&store](const auto& condition) {

@@ -13,7 +13,6 @@ from lab.namespaces import run
 from testing import earlier_release
 
 HERE = pathlib.Path(__file__).resolve().parent
-REFERENCE_RELEASE = "0.2.0"
 WORKER = "tools/benchmark/forward-worker"
 WORKER_SOURCES = [f"common/{name}.cpp" for name in ("eal", "machine", "report")] + [
     f"forward/{name}.cpp" for name in (
@@ -36,7 +35,6 @@ reference_config = static_library(
 executable(
   'reference-worker',
   {sources},
-  cpp_args: {defines},
   link_args: '-Wl,--gc-sections',
   link_with: [reference_config, files_lib],
   dependencies: reference_needs,
@@ -55,8 +53,6 @@ def update(path: pathlib.Path, text: str) -> None:
 
 def commit_of(reference: str) -> str:
     """The full commit name of a release or a git revision."""
-    if reference in earlier_release.RELEASES:
-        return earlier_release.full_name(earlier_release.RELEASES[reference])
     try:
         return earlier_release.full_name(reference)
     except earlier_release.MissingCommit as error:
@@ -69,11 +65,9 @@ def worker_target(tree: pathlib.Path) -> str:
     rules = (tree / "controlplane/meson.build").read_text("utf-8")
     library = rules.partition("\ncontrolplane_lib = ")[2].partition("\n)")[0]
     sources = dict.fromkeys((*CONFIG_SOURCE.findall(library), "rate_limits/rate_sections.cpp"))
-    has_current_api = (tree / "routing/lookup/cache_admission.h").exists()
     return WORKER_TARGET.format(
         config_sources=[f"../../controlplane/{path}" for path in sources],
-        sources=WORKER_SOURCES,
-        defines=[] if has_current_api else ["-DPOSTHASTE_REFERENCE_RELEASE"])
+        sources=WORKER_SOURCES)
 
 
 def reference_worker(name: str) -> pathlib.Path:
@@ -107,7 +101,7 @@ def l3fwd() -> pathlib.Path | None:
     text = "".join(path.read_text("utf-8") for path in (*sources, ports, *headers))
     included = re.findall(r'#include "(\w+\.c)"', text)
     flags = [*shlex.split(run("pkg-config", "--cflags", "--libs", "libdpdk").stdout),
-             "-O3", "-march=native", "-w", "-DALLOW_EXPERIMENTAL_API", "-lstdc++",
+             "-O3", "-march=native", "-std=gnu++23", "-w", "-DALLOW_EXPERIMENTAL_API", "-lstdc++",
              f"-I{L3FWD_SOURCES.parent / 'common'}",
              *(f"-Wl,--wrap={each}" for each in re.findall(r"__wrap_(\w+)", text))]
     # The macros name the processor's features, and the versions of the compiler and of DPDK.

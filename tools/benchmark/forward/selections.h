@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Selections: runs the selection cache as the control thread does. It does nothing when it is
-// compiled for a release without that cache.
+// Selections: runs the selection cache as the control thread does.
 #pragma once
 
 #include <cstdint>
 
 #include "controlplane/config/config.h"
 #include "dataplane/worker.h"
-
-#if __has_include("routing/selection/selection_cache.h")
 #include "routing/selection/selection_cache.h"
 
 namespace posthaste::tools {
@@ -38,19 +35,3 @@ class Selections {
 };
 
 }  // namespace posthaste::tools
-
-#else
-
-namespace posthaste::tools {
-
-struct Selections {
-    explicit Selections(auto&...) {}
-
-    void attach(dataplane::WorkerOptions&) const noexcept {}
-
-    void turn() {}
-};
-
-}  // namespace posthaste::tools
-
-#endif

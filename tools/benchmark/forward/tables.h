@@ -3,22 +3,48 @@
 // have filled them.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <expected>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
+#include "dataplane/stages/cache_samples.h"
+#include "dataplane/worker.h"
 #include "routing/base/qsbr_domain.h"
 #include "routing/capability/provider_sets.h"
 #include "routing/capability/provider_updates.h"
+#include "routing/lookup/cache_admission.h"
 #include "routing/lookup/fib.h"
 #include "tools/benchmark/forward/population.h"
-#include "tools/benchmark/forward/release_calls.h"
+#include "tools/benchmark/forward/scenario.h"
 #include "tools/benchmark/forward/selections.h"
 
 namespace posthaste::tools {
+
+// Fills a partial route table from a worker's samples, as the control thread does.
+class SampledAdmission {
+  public:
+    explicit SampledAdmission(routing::Fib& fib) : admission_(fib) {}
+
+    void turn(dataplane::Worker& worker,
+              const controlplane::LookupConfig& config,
+              std::uint64_t now_ms) {
+        admission_.set_lifetimes(
+            {.local_ms = config.local_ttl_ms, .remote_ms = config.remote_ttl_ms});
+        std::array<dataplane::RouteUse, 256> uses;
+        while (const unsigned count = worker.sample_ring().pop(uses)) {
+            dataplane::pass_cache_samples(std::span(uses).first(count), admission_, now_ms);
+        }
+        admission_.turn(now_ms);
+    }
+
+  private:
+    routing::CacheAdmission admission_;
+};
 
 class Tables {
   public:

@@ -4,12 +4,14 @@
 #include <algorithm>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "controlplane/config/tenant_rules.h"
 #include "controlplane/rate_limits/rate_sections.h"
 #include "routing/access/access_table.h"
+#include "routing/access/ways_back.h"
 #include "routing/base/check.h"
-#include "tools/benchmark/forward/release_calls.h"
+#include "routing/pattern/name_owners.h"
 
 namespace posthaste::tools {
 
@@ -51,7 +53,7 @@ std::shared_ptr<const routing::AccessTable> access_table_of(const controlplane::
         return nullptr;
     }
     const std::shared_ptr<routing::WaysBack> ways =
-        routing::WaysBack::create(reply_permission_entries(config.agents), 1);
+        routing::WaysBack::create(reply_permissions_of(config.agents), 1);
     CHECK(ways != nullptr);
     // Each as if from another router, so that the ways of requests replace none of them.
     for (std::uint32_t i = 0; i < population.partners(); ++i) {
@@ -148,7 +150,10 @@ void add_rules(const controlplane::Config& config,
         limits->ledger = ledger_for(population, fib);
         state.rate_limits = limits;
     }
-    add_caps_and_owners(config, slots, state);
+    state.priority_caps = priority_caps_of(config, slots);
+    if (auto names = exclusive_names_of(config.tenants, true); !names.empty()) {
+        state.name_owners = std::make_shared<routing::NameOwners>(std::move(names), slots);
+    }
 }
 
 }  // namespace posthaste::tools
