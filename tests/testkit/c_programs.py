@@ -8,7 +8,8 @@ import signal
 import subprocess
 import threading
 
-import suite
+from fields import DEREGISTER, MESSAGE, REGISTER
+from harness import Bench
 from lab.timing import HANG_SECONDS
 from testkit.hosts import CLIENT
 
@@ -50,7 +51,7 @@ def program_of(name, build):
     return build.resolve() / f"tests/e2e/c_client/c-client-{name}"
 
 
-class PatientBench(suite.Bench):
+class PatientBench(Bench):
     """The bench of the conformance suite without its time limits. It has one router, which
     acknowledges each register, since a client takes no late answer to an earlier one."""
 
@@ -60,13 +61,13 @@ class PatientBench(suite.Bench):
 
     def expect(self, what, wanted, timeout=HANG_SECONDS):
         def is_wanted(frame):
-            if frame.type == suite.REGISTER:
+            if frame.type == REGISTER:
                 self.acknowledge(frame)
             return wanted(frame)
         return super().expect(what, is_wanted, max(timeout, HANG_SECONDS))
 
 
-class MockRouter(suite.Bench):
+class MockRouter(Bench):
     """A router on the loopback interface. It registers agents and forwards nothing. `frames` has
     what it got; `on_message` is called with each message, in the router's thread."""
 
@@ -96,9 +97,9 @@ class MockRouter(suite.Bench):
                     return
                 continue
             self.frames.append(frame)
-            if frame.type in (suite.REGISTER, suite.DEREGISTER):
+            if frame.type in (REGISTER, DEREGISTER):
                 self.acknowledge(frame)
-            elif frame.type == suite.MESSAGE:
+            elif frame.type == MESSAGE:
                 self.on_message(self, frame)
 
 

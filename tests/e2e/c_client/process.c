@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Signals, fork and timeouts, for test_c_process.py. Also compiles with the earlier header. */
+/* Signals, fork and timeouts, for test_c_process.py. */
 #include <pthread.h>
 #include <signal.h>
 #include <sys/signalfd.h>
@@ -8,8 +8,6 @@
 #include <unistd.h>
 
 #include "tests/e2e/c_client/steps.h"
-
-enum { INTERRUPTED = 108, FORKED = 109 };
 
 static const char kMebibyte[1 << 20];
 static volatile sig_atomic_t alarms;
@@ -30,15 +28,14 @@ static void signals_end_calls(void) {
     set_alarms(0, 20000);
     CHECK(ph_receive(agent, -1) == NULL && errno == EINTR);
     CHECK(ph_receive(agent, PATIENCE_MS) == NULL && errno == EINTR);
-    CHECK((int)ph_request(agent, ph_to("job"), "", 0, -1, &answer) == INTERRUPTED &&
-          errno == EINTR);
+    CHECK(ph_request(agent, ph_to("job"), "", 0, -1, &answer) == PH_INTERRUPTED && errno == EINTR);
     CHECK(ph_flush(agent, 0) == PH_OK); /* the request is given up */
     ph_error error = PH_OK;
     while (error == PH_OK) {
         error = ph_send(agent, ph_to(PEER), kMebibyte, sizeof kMebibyte, PH_ACKNOWLEDGE);
     }
-    CHECK((int)error == INTERRUPTED && errno == EINTR);
-    CHECK((int)ph_flush(agent, -1) == INTERRUPTED && errno == EINTR);
+    CHECK(error == PH_INTERRUPTED && errno == EINTR);
+    CHECK(ph_flush(agent, -1) == PH_INTERRUPTED && errno == EINTR);
     CHECK(ph_open("127.0.0.3", &options) == NULL && errno == EINTR);
 }
 
@@ -89,14 +86,13 @@ static void cancelled_thread(void) {
 static void use_in_child(ph_agent* agent) {
     ph_message* answer = NULL;
     const ph_message request = {0};
-    CHECK((int)ph_request(agent, ph_to("job"), "child", 5, -1, &answer) == FORKED);
-    CHECK((int)ph_send(agent, ph_to(PEER), "child", 5, PH_ACKNOWLEDGE) == FORKED);
-    CHECK((int)ph_send_traced(agent, ph_to(PEER), "child", 5, NULL, PH_ONCE) == FORKED);
-    CHECK((int)ph_reply(agent, &request, "child", 5) == FORKED);
-    CHECK((int)ph_flush(agent, -1) == FORKED);
+    CHECK(ph_request(agent, ph_to("job"), "child", 5, -1, &answer) == PH_FORKED);
+    CHECK(ph_send(agent, ph_to(PEER), "child", 5, PH_ACKNOWLEDGE) == PH_FORKED);
+    CHECK(ph_send_traced(agent, ph_to(PEER), "child", 5, NULL, PH_ONCE) == PH_FORKED);
+    CHECK(ph_reply(agent, &request, "child", 5) == PH_FORKED);
+    CHECK(ph_flush(agent, -1) == PH_FORKED);
     CHECK(ph_receive(agent, -1) == NULL && errno == ESHUTDOWN);
     CHECK(ph_fd(agent) == -1);
-#ifdef ph_open /* the earlier header has none of these */
     ph_provider* providers = NULL;
     size_t count = 0;
     CHECK(ph_offer(agent, "job", -1) == PH_FORKED && ph_withdraw(agent, "job", -1) == PH_FORKED);
@@ -104,7 +100,6 @@ static void use_in_child(ph_agent* agent) {
     CHECK(ph_providers(agent, "job", -1, &providers, &count) == PH_FORKED);
     CHECK(ph_on_state(agent, NULL, NULL) == PH_FORKED && ph_agent_state(agent) == PH_ENDED);
     CHECK(ph_finish(agent, -1, NULL, NULL) == PH_FORKED);
-#endif
     ph_end(agent);
     ph_close(agent);
 }

@@ -16,10 +16,11 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric import ed25519, x25519
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
+from fields import COOKIE, HEARTBEAT, REGISTER
 from frames import Frame, read_tlvs
-from harness import ACK, COOKIE, HEARTBEAT, NAMESPACE, REGISTER, ROUTER
+from harness import NAMESPACE, ROUTER, router_ack
 from proofs import ROUTER_PUBLIC, check_proofs, check_tag, key_id, openssl
-from testkit.c_programs import CLIENT, MockRouter, compile_c, output_of, suite
+from testkit.c_programs import CLIENT, MockRouter, compile_c, output_of
 
 PURE_FUNCTIONS = {
     "aligned_alloc", "calloc", "free", "malloc", "realloc", "bsearch", "qsort", "memchr", "memcmp",
@@ -121,20 +122,19 @@ class Host:
         size = self.library.ph_core_output(self.core, byref(datagram))
         return Frame.decode(read(datagram, size)) if size else None
 
-    def answer(self, request, kind, data):
+    def answer(self, frame):
         """Returns the frame that the core sends next, or None."""
-        datagram = Frame(kind, request.type if kind == ACK else 0, 0, 0, request.source, ROUTER,
-                         *request.ids, data=data).encode()
+        datagram = frame.encode()
         assert self.library.ph_core_input(self.core, datagram, c_size_t(len(datagram)),
                                           c_uint64(self.now))
         return self.output()
 
     def send_cookie(self, request, exchange_key=ROUTER_PUBLIC):
-        return self.answer(request, COOKIE, b"\x2c\x18" + os.urandom(24) + b"\x2d\x20" +
-                           exchange_key)
+        data = b"\x2c\x18" + os.urandom(24) + b"\x2d\x20" + exchange_key
+        return self.answer(Frame(COOKIE, 0, 0, 0, request.source, ROUTER, *request.ids, data=data))
 
     def first_heartbeat(self, register):
-        assert self.answer(register, ACK, b"\x21\x04" + (3000).to_bytes(4, "big")) is None
+        assert self.answer(router_ack(register)) is None
         self.now = self.library.ph_core_due(self.core, c_uint64(self.now))
         self.library.ph_core_due(self.core, c_uint64(self.now))
         heartbeat = self.output()
@@ -269,5 +269,5 @@ def test_without_libcrypto_only_an_agent_without_files_opens(build, tmp_path, fi
         assert not router.frames and not (tmp_path / "key").exists()
     else:
         assert shown == "registered\n"
-        assert router.frames[0].type == suite.REGISTER
+        assert router.frames[0].type == REGISTER
         assert 43 not in dict(read_tlvs(router.frames[0].data))

@@ -12,8 +12,11 @@ import threading
 
 import pytest
 
+from fields import HEARTBEAT, MESSAGE
+from frames import Frame
+from harness import router_ack
 from lab.namespaces import wait_until
-from testkit.c_programs import Scenario, program_of, run_scenario, suite
+from testkit.c_programs import Scenario, program_of, run_scenario
 
 UDP_SEGMENT, UDP_GRO, SO_MEMINFO = 103, 104, 55
 DEFAULT_BUFFER = 212_992
@@ -21,7 +24,7 @@ DEFAULT_BUFFER = 212_992
 
 class Relay:
     """A router on the loopback interface that sees trains, and forwards them as such. With
-    `loses_trains` it is like a router of an earlier release on a veth pair."""
+    `loses_trains` it drops them, as a router on a veth pair may."""
 
     def __init__(self, loses_trains=False, buffer=4 << 20):
         self.socket = socket.socket(type=socket.SOCK_DGRAM)
@@ -61,12 +64,12 @@ class Relay:
             self.longest_train = max(self.longest_train, len(data))
             if self.loses_trains:
                 return
-        elif kind == suite.MESSAGE:
+        elif kind == MESSAGE:
             self.single_messages += 1
         frames = [data[at:at + each] for at in range(0, len(data), each)]
-        if kind != suite.MESSAGE:
+        if kind != MESSAGE:
             for frame in frames:
-                self.acknowledge(suite.Frame.decode(frame), sender)
+                self.acknowledge(Frame.decode(frame), sender)
         elif len({frame[16:32] for frame in frames}) == 1:
             self.forward(data, [(socket.SOL_UDP, UDP_SEGMENT, struct.pack("H", each))]
                          if each < len(data) else [])
@@ -80,9 +83,7 @@ class Relay:
 
     def acknowledge(self, request, sender):
         self.agents[request.source] = sender
-        lease = struct.pack("!BBI", 33, 4, 60_000) if request.type == suite.REGISTER else b""
-        self.socket.sendto(suite.Frame(suite.ACK, request.type, 0, 0, request.source, suite.ROUTER,
-                                       *request.ids, data=lease).encode(), sender)
+        self.socket.sendto(router_ack(request, 60_000).encode(), sender)
 
 
 @pytest.fixture(name="program", scope="module")
@@ -109,7 +110,7 @@ def end(scenario):
 
 def test_long_messages_leave_and_arrive_in_trains(program):
     with Relay() as relay, started(program, "long_requests", relay) as scenario:
-        ask_until(scenario, lambda: relay.trains[suite.MESSAGE] > 50)
+        ask_until(scenario, lambda: relay.trains[MESSAGE] > 50)
         end(scenario)
 
 
@@ -122,32 +123,32 @@ def test_packs_of_messages_of_mixed_lengths_form_trains(program):
 
 def test_a_router_that_loses_trains_gets_none_but_heartbeats(program):
     with Relay(loses_trains=True) as relay, started(program, "long_requests", relay) as scenario:
-        ask_until(scenario, lambda: relay.trains[suite.HEARTBEAT] > 2)
+        ask_until(scenario, lambda: relay.trains[HEARTBEAT] > 2)
         end(scenario)
-    assert relay.trains[suite.MESSAGE] == 0
+    assert relay.trains[MESSAGE] == 0
 
 
 def test_requests_outlast_a_change_to_a_router_that_loses_trains(program):
     with Relay() as relay, started(program, "long_requests", relay) as scenario:
-        ask_until(scenario, lambda: relay.trains[suite.MESSAGE] > 50)
+        ask_until(scenario, lambda: relay.trains[MESSAGE] > 50)
         relay.loses_trains = True
         scenario.go_on()
         scenario.expect("answered")
         relay.loses_trains = False
-        before = relay.trains[suite.MESSAGE]
+        before = relay.trains[MESSAGE]
         scenario.go_on()
-        ask_until(scenario, lambda: relay.trains[suite.MESSAGE] > before + 20)
+        ask_until(scenario, lambda: relay.trains[MESSAGE] > before + 20)
         end(scenario)
 
 
 @pytest.mark.slow
 def test_messages_that_are_sent_once_outlast_such_a_change(program):
     with Relay() as relay, started(program, "bursts_sent_once", relay):
-        wait_until(lambda: relay.trains[suite.MESSAGE], what="a train")
+        wait_until(lambda: relay.trains[MESSAGE], what="a train")
         relay.loses_trains = True
-        before = relay.single_messages, relay.trains[suite.MESSAGE]
+        before = relay.single_messages, relay.trains[MESSAGE]
         wait_until(lambda: relay.single_messages - before[0] >
-                   300 + 10 * (relay.trains[suite.MESSAGE] - before[1]), what="single frames")
+                   300 + 10 * (relay.trains[MESSAGE] - before[1]), what="single frames")
 
 
 @pytest.mark.parametrize("error", ["EIO", "EINVAL", "EMSGSIZE", "ENOPROTOOPT"])
@@ -163,7 +164,7 @@ def test_a_device_with_a_small_mtu_takes_the_datagrams_singly(program, lab):
     with host.entered():
         relay = Relay()
     with relay, started(program, "long_requests", relay, *host.command()) as scenario:
-        ask_until(scenario, lambda: relay.trains[suite.HEARTBEAT] > 2)
+        ask_until(scenario, lambda: relay.trains[HEARTBEAT] > 2)
         end(scenario)
 
 

@@ -4,9 +4,11 @@ import socket
 
 import pytest
 
+from fields import DEREGISTER, HEARTBEAT, REGISTER
+from harness import Bench
 from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS
-from testkit.c_programs import MockRouter, Scenario, program_of, suite
+from testkit.c_programs import MockRouter, Scenario, program_of
 
 
 @pytest.fixture(name="program", scope="module")
@@ -19,7 +21,7 @@ def routers_on_three_addresses(lab):
     """127.0.0.1, 127.0.0.2 and ::1, on the host `bench.host`."""
     host = lab.namespace("a")
     with host.entered():
-        bench = suite.Bench(["true"])
+        bench = Bench(["true"])
         bench.host, bench.port = host, bench.sockets[0].getsockname()[1]
         bench.sockets.append(socket.socket(socket.AF_INET6, socket.SOCK_DGRAM))
         bench.sockets[2].bind(("::1", bench.port))
@@ -33,7 +35,7 @@ def start(program, bench, routers, name="stays_until_told"):
 
 def register_at(bench, index):
     return bench.expect(f"a register at router {index}", lambda frame:
-                        frame.type == suite.REGISTER and bench.router is bench.sockets[index],
+                        frame.type == REGISTER and bench.router is bench.sockets[index],
                         HANG_SECONDS)
 
 
@@ -44,7 +46,7 @@ def admit_at(bench, index):
         if bench.router is not bench.sockets[index]:
             return False
         bench.acknowledge(frame)
-        return frame.type == suite.HEARTBEAT and frame.message > register.message
+        return frame.type == HEARTBEAT and frame.message > register.message
 
     bench.quiet = True
     register = register_at(bench, index)
@@ -55,13 +57,13 @@ def admit_at(bench, index):
 def deregister_at(bench, index):
     bench.tell(b"end")
     bench.expect(f"a deregister at router {index}", lambda frame:
-                 frame.type == suite.DEREGISTER and bench.router is bench.sockets[index],
+                 frame.type == DEREGISTER and bench.router is bench.sockets[index],
                  HANG_SECONDS)
 
 
 def end(bench, scenario):
     bench.tell(b"end")
-    bench.acknowledge(bench.expect("the end", lambda frame: frame.type == suite.DEREGISTER,
+    bench.acknowledge(bench.expect("the end", lambda frame: frame.type == DEREGISTER,
                                    HANG_SECONDS))
     assert scenario.process.wait() == 0
 
@@ -71,7 +73,7 @@ def test_a_router_is_found_by_its_name(program):
             Scenario(program, "stays_until_told", "box.test", router.port) as scenario:
         scenario.expect("box.test")
         scenario.go_on("127.0.0.1")
-        assert wait_until(lambda: router.frames, what="a register")[0].type == suite.REGISTER
+        assert wait_until(lambda: router.frames, what="a register")[0].type == REGISTER
 
 
 @pytest.mark.slow

@@ -5,8 +5,12 @@ import struct
 
 import pytest
 
+from fields import (
+    ACKNOWLEDGE, EXTENDED, FRAGMENT, HEARTBEAT, MESSAGE, REGISTER, REPORT, REQUEST, with_attempt)
+from frames import Frame
+from harness import ECHO, PEER, Bench
 from lab.namespaces import wait_until
-from testkit.c_programs import PatientBench, Scenario, program_of, suite
+from testkit.c_programs import PatientBench, Scenario, program_of
 
 
 @pytest.fixture(name="program", scope="module")
@@ -16,7 +20,7 @@ def compiled_program(build):
 
 @pytest.fixture(name="bench")
 def routers_on_the_loopback_interface():
-    bench = suite.Bench(["true"])
+    bench = Bench(["true"])
     bench.port = bench.sockets[0].getsockname()[1]
     yield bench
     bench.close()
@@ -38,8 +42,8 @@ def test_the_program_is_told_of_each_state(program, bench):
     with Scenario(program, "states", "127.0.0.1", bench.port) as scenario:
         bench.register().quiet = True
         scenario.expect("registered: no error")
-        bench.expect("a heartbeat", lambda frame: frame.type == suite.HEARTBEAT)
-        register = bench.expect("a new register", lambda frame: frame.type == suite.REGISTER)
+        bench.expect("a heartbeat", lambda frame: frame.type == HEARTBEAT)
+        register = bench.expect("a new register", lambda frame: frame.type == REGISTER)
         bench.acknowledge(register)
         bench.refuse(bench.heartbeat(register), 13)
         for line in ("lost: no answer", "registered: no error", "taken: closed", "ended: no error"):
@@ -49,14 +53,15 @@ def test_the_program_is_told_of_each_state(program, bench):
 
 def test_a_message_keeps_its_capability_if_its_last_fragment_comes_first(program):
     def fragment(index, addressing, destination):
-        return suite.Frame(suite.MESSAGE, suite.REQUEST, addressing,
-                           suite.FRAGMENT | suite.ACKNOWLEDGE, destination, suite.PEER, 5, 6,
-                           ((2, struct.pack("!HH", index, 2)),), b"data")
+        flags = EXTENDED | FRAGMENT | ACKNOWLEDGE
+        frame = Frame(MESSAGE, REQUEST, addressing, flags, destination, PEER, 5, 6,
+                      ((2, struct.pack("!HH", index, 2)),), b"data")
+        return with_attempt(frame, 0 if index else 1)
 
     with contextlib.closing(PatientBench(["true"])) as bench, \
             Scenario(program, "tell_names", "127.0.0.1", bench.port):
-        bench.register().send(fragment(1, 1, suite.ECHO))
-        bench.expect("a report", lambda frame: frame.flags & suite.REPORT)
+        bench.register().send(fragment(1, 1, ECHO))
+        bench.expect("a report", lambda frame: frame.flags & REPORT)
         for index in (0, 1):
             bench.send(fragment(index, 0, bench.agent))
         assert bench.expect("the answer", lambda frame: frame.ids == (5, 6)).data == \

@@ -4,7 +4,9 @@ import socket
 
 import pytest
 
-from testkit.c_programs import MockRouter, Scenario, program_of, run_scenario, suite
+from fields import DEREGISTER, MESSAGE
+from frames import read_records
+from testkit.c_programs import MockRouter, Scenario, program_of, run_scenario
 
 
 @pytest.fixture(name="program", scope="module")
@@ -22,10 +24,10 @@ def test_signals_work_as_in_any_library(program, name):
 def test_children_fail_at_once_and_leave_the_parent_alone(program):
     with MockRouter(MockRouter.report) as router:
         run_scenario(program, "fork_and_go_on", router)
-    messages = {frame.ids: frame for frame in router.frames if frame.type == suite.MESSAGE}
-    assert [data for frame in messages.values() for data in suite.read_records(frame)] == \
+    messages = {frame.ids: frame for frame in router.frames if frame.type == MESSAGE}
+    assert [data for frame in messages.values() for data in read_records(frame)] == \
         [b"parent"] * 20
-    assert len({frame.ids for frame in router.frames if frame.type == suite.DEREGISTER}) == 1
+    assert len({frame.ids for frame in router.frames if frame.type == DEREGISTER}) == 1
 
 
 def test_a_child_does_not_keep_the_port_of_a_dead_parent_open(program):

@@ -6,7 +6,9 @@ import pytest
 
 from e2e.c_client.test_c_names import (  # noqa: F401  (a fixture)
     register_at, routers_on_three_addresses)
-from testkit.c_programs import MockRouter, Scenario, program_of, suite
+from fields import HEARTBEAT
+from frames import Frame
+from testkit.c_programs import MockRouter, Scenario, program_of
 
 
 @pytest.fixture(name="program", scope="module")
@@ -44,7 +46,7 @@ def test_any_number_of_routers_of_both_families_is_tried(program, bench):
         for index in range(3, 43):
             bench.refuse(register_at(bench, index), 7)
         bench.acknowledge(register_at(bench, 2))
-        bench.heartbeat(suite.Frame(suite.HEARTBEAT))
+        bench.heartbeat(Frame(HEARTBEAT))
         bench.tell(b"x")
         scenario.expect("foreign 0 malformed 0, at most 1452 bytes")
         scenario.finish()

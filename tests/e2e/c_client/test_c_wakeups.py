@@ -2,8 +2,8 @@
 """How the C library wakes an application and calls it back."""
 import pytest
 
-from fields import SUPERSEDED, UNAUTHORISED
-from testkit.c_programs import MockRouter, Scenario, program_of, run_scenario, suite
+from fields import ACKNOWLEDGE, HEARTBEAT, SUPERSEDED, UNAUTHORISED
+from testkit.c_programs import MockRouter, Scenario, program_of, run_scenario
 
 
 class RefusingRouter(MockRouter):
@@ -35,7 +35,7 @@ def test_a_nonblocking_receive_finds_a_message_that_was_just_acknowledged(build)
     with MockRouter() as router, \
             started(build, "receive_right_after_the_report", router) as scenario:
         scenario.expect("registered")
-        router.tell(b"message", suite.ACKNOWLEDGE)
+        router.tell(b"message", ACKNOWLEDGE)
         scenario.finish()
 
 
@@ -43,7 +43,7 @@ def test_a_blocked_notify_callback_does_not_block_the_agent(build):
     with RefusingRouter(SUPERSEDED, lambda frame: False) as router, \
             started(build, "notify_takes_an_application_lock", router) as scenario:
         scenario.expect("registered")
-        router.refuses = lambda frame: frame.type == suite.HEARTBEAT
+        router.refuses = lambda frame: frame.type == HEARTBEAT
         scenario.finish()
 
 

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The package for JavaScript, in Node.js and in Chromium. javascript/ has its programs."""
-import contextlib
 import gzip
 import json
 import os
@@ -10,6 +9,7 @@ import sys
 
 import pytest
 
+import suite
 from client.javascript import build as builder
 from e2e.javascript.javascript_lab import FILE_SERVER, SITE, TESTS, Host, get_or_skip
 from lab.gate import Gate
@@ -17,7 +17,7 @@ from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS, assert_in_time
 from posthaste.version import VERSION
 from testing import npm
-from testkit.c_programs import CLIENT, PatientBench, suite
+from testkit.c_programs import CLIENT
 from testkit.page import code_blocks
 
 GUIDE = builder.HERE / "README.md"
@@ -164,9 +164,9 @@ def command_of_the_adapter(node, package):
     return [str(node), str(CLIENT / "conformance/adapter.mjs"), str(package)]
 
 
-def test_garbage_is_ignored(adapter):
-    with contextlib.closing(PatientBench(adapter)) as bench:
-        suite.garbage_is_ignored(bench)
+def test_garbage_is_ignored(adapter, monkeypatch):
+    monkeypatch.setattr("stage.PATIENCE", HANG_SECONDS)
+    assert [*suite.run(adapter, only="garbage_is_ignored").values()] == [""]
 
 
 @pytest.mark.timed

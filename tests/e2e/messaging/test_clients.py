@@ -11,10 +11,13 @@ import sys
 
 import pytest
 
+import suite
+from frames import Frame, read_records, read_reports
+from harness import ECHO
 from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS
+from stage import Stage
 from testkit.agents.driver import Agent
-from testkit.c_programs import PatientBench, suite
 from testkit.hosts import CLIENT
 from testkit.page import code_blocks
 
@@ -66,16 +69,16 @@ def command_of_the_adapter(build, request):
     return [str(build / "tools/client/conformance/client-adapter")]
 
 
-@pytest.mark.parametrize("scenario", [suite.garbage_is_ignored, suite.packed_messages_are_unpacked,
-                                      suite.fragments_are_put_together_and_asked_for])
-def test_clients_pass_the_scenarios_that_judge_no_time(adapter, scenario):
-    with contextlib.closing(PatientBench(adapter)) as bench:
-        scenario(bench)
+@pytest.mark.parametrize("scenario", ["garbage_is_ignored", "batch_is_unpacked",
+                                      "fragments_are_reassembled_in_any_order"])
+def test_clients_pass_the_scenarios_that_judge_no_time(adapter, scenario, monkeypatch):
+    monkeypatch.setattr("stage.PATIENCE", HANG_SECONDS)
+    assert [*suite.run(adapter, only=scenario).values()] == [""]
 
 
 def test_the_suite_asks_again_for_a_report_that_its_full_socket_dropped(build, monkeypatch):
     monkeypatch.setattr("stage.PATIENCE", HANG_SECONDS)
-    stage = suite.Stage([str(build / "tools/client/conformance/client-adapter")], {}, 1)
+    stage = Stage([str(build / "tools/client/conformance/client-adapter")], {}, 1)
     with contextlib.closing(stage.bench):
         stage.start()
         router, say = stage.bench.sockets[0], stage.say
@@ -102,13 +105,13 @@ def test_clients_keep_to_the_protocol(adapter):
 def test_the_examples_of_the_page_are_frames():
     blocks = code_blocks(CLIENT.parents[1] / "routing/agent-protocol.md", "frames")
     plain, fragment, packed, report, ordered, taken = (
-        suite.Frame.decode(bytes.fromhex(block)) for block in blocks)
+        Frame.decode(bytes.fromhex(block)) for block in blocks)
     assert (ordered.flags, ordered.tlvs) == (0x1141, ((7, struct.pack("!III", 7, 5, 4)),))
     assert taken.data == struct.pack("!QQBBHHII", *ordered.ids, 1, 1, 50, 8, 7, 6)
     assert (plain.ids, plain.data) == ((1, 2), b"hello")
-    assert (fragment.destination, fragment.tlvs) == (suite.ECHO, ((2, b"\0\1\0\2"),))
-    assert suite.read_records(packed) == [b"hi", b"you"]
-    assert [*suite.read_reports(report)] == [(fragment.ids, 1, 2, [1])]
+    assert (fragment.destination, fragment.tlvs) == (ECHO, ((2, b"\0\1\0\2"),))
+    assert read_records(packed) == [b"hi", b"you"]
+    assert [*read_reports(report)] == [(fragment.ids, 1, 2, [1])]
 
 
 BUSY = """

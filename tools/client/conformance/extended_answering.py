@@ -5,10 +5,9 @@ from __future__ import annotations
 import struct
 
 from fields import (
-    CANCEL, FAILURE, HEADERS, NO_PROVIDER, OVERLOADED, PART, READY, SUPERSEDED, TAKEN, TLV_PART,
-    attempt_of, fragment_of, order_of, with_attempt, with_headers)
+    ACKNOWLEDGE, CANCEL, FAILURE, HEADERS, INFORM, NO_PROVIDER, OVERLOADED, PART, READY, SUPERSEDED,
+    TAKEN, TLV_PART, attempt_of, fragment_of, order_of, with_attempt, with_headers)
 from frames import Frame
-from harness import ACKNOWLEDGE, INFORM
 from registry import extended
 from stage import ANN, BOB, LONG_MS, Stage
 

@@ -5,13 +5,13 @@ from __future__ import annotations
 import struct
 
 from fields import (
-    CANCEL, FAILURE, HEADERS, OVERLOADED, PART, READY, REFUSED, REPEATED, SUPERSEDED, TAKEN,
-    TLV_PART, UNKNOWN_AGENT, attempt_of, is_probe, is_request, name_of, order_tlv, probe_data,
-    with_attempt, with_headers)
+    ACKNOWLEDGE, CANCEL, FAILURE, HEADERS, INFORM, MESSAGE, OVERLOADED, PART, READY, REFUSED,
+    REPEATED, REPORT, SUPERSEDED, TAKEN, TLV_PART, UNKNOWN_AGENT, WANT_ERROR, attempt_of, is_probe,
+    is_request, name_of, order_tlv, probe_data, with_attempt, with_headers)
 from frames import REPORT_HEAD, Frame
-from harness import ACKNOWLEDGE, INFORM, MESSAGE, REPORT, WANT_ERROR
+from harness import INCARNATION
 from registry import extended
-from stage import ANN, INCARNATION, LONG_MS, OTHER, OTHER_NAME, Stage
+from stage import ANN, EVE, LONG_MS, OTHER, OTHER_NAME, Stage
 
 
 def open_stream(stage: Stage, limit: int) -> Frame:
@@ -166,4 +166,11 @@ def never_is_not_repeated_to_a_basic_provider(stage: Stage) -> None:
     report_as_basic(stage, stage.expect("a probe", is_probe))
     request = stage.expect("the request", is_request)
     stage.never("a basic provider would take this copy", is_request, 0.5)
+    stage.finish(request)
+
+
+@extended
+def only_the_agent_that_was_asked_answers(stage: Stage) -> None:
+    request = stage.call(ANN)
+    stage.answer(request, b"wrong", source=EVE)
     stage.finish(request)

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from fields import (
-    DRAINING, FINAL, HOP_LIMIT, ID_TAKEN, LIFETIME, NO_PROVIDER, OVERLOADED, PARTIAL, RATE_LIMITED,
-    TOO_LARGE, UNAUTHORISED, UNKNOWN_AGENT, UNKNOWN_CAPABILITY, UNREACHABLE, UNSETTLED, attempt_of,
-    fragment_of, is_posted, is_request, name_of, partial_details)
-from frames import Frame
-from harness import ACK, ACKNOWLEDGE, HEARTBEAT, MESSAGE, REGISTER, ROUTER
+    ACKNOWLEDGE, DRAINING, FINAL, HEARTBEAT, HOP_LIMIT, ID_TAKEN, LIFETIME, MESSAGE, NO_PROVIDER,
+    OVERLOADED, PARTIAL, RATE_LIMITED, REGISTER, SHUTS_DOWN, TOO_LARGE, UNAUTHORISED, UNKNOWN_AGENT,
+    UNKNOWN_CAPABILITY, UNREACHABLE, UNSETTLED, attempt_of, fragment_of, is_posted, is_request,
+    name_of, partial_details)
+from frames import Frame, read_records
+from harness import router_ack
 from registry import alone, extended
 from stage import ANN, BOB, LONG_MS, OTHER, OTHER_NAME, Stage
 
@@ -170,9 +171,44 @@ def registration_backs_off_while_all_routers_are_silent(stage: Stage) -> None:
 def order_holds_across_a_change_of_routers(stage: Stage) -> None:
     message = stage.post()
     heartbeat = unanswered_heartbeat(stage)
-    stage.send(Frame(ACK, HEARTBEAT, 0, 0, heartbeat.source, ROUTER, *heartbeat.ids,
-                     data=bytes((34, 1, 2))))
+    stage.send(router_ack(heartbeat, told=SHUTS_DOWN))
     stage.silent = False
     copy = stage.expect("a copy at the other router", lambda frame: (
         frame.ids == message.ids and stage.router_of(frame) != stage.router_of(heartbeat)))
     assert copy.tlvs == message.tlvs
+
+
+def check_late_errors(stage: Stage, code: int, is_corrected: Callable[[Frame], object]) -> None:
+    """The router refuses a whole window, and all errors but one arrive after the correction."""
+    first = stage.call(size=60_000)
+    others = [stage.expect(f"fragment {index}", lambda frame: fragment_of(frame)[0] == index)
+              for index in range(1, 32)]
+    stage.error(first, code)
+    again = stage.expect("the corrected first fragment", lambda frame: (
+        is_request(frame) and attempt_of(frame) > 1 and is_corrected(frame)))
+    for frame in others:
+        stage.error(frame, code)
+    assert len(stage.collect(again)) == 60_000
+    stage.finish(again)
+
+
+@extended
+def late_errors_do_not_end_a_message_that_has_got_its_name(stage: Stage) -> None:
+    check_late_errors(stage, UNKNOWN_CAPABILITY, name_of)
+
+
+@extended
+def late_errors_do_not_end_a_message_that_was_refragmented(stage: Stage) -> None:
+    check_late_errors(stage, TOO_LARGE, lambda frame: len(frame.datagram) <= 1_232)
+
+
+@extended
+def unknown_capability_gets_the_name_and_then_its_code_is_reported(stage: Stage) -> None:
+    stage.order("request conformance/none 10")
+    requests = []
+    while is_request(frame := stage.expect("the outcome", lambda frame: (
+            is_request(frame) or is_posted(frame)))):
+        requests.append(frame)
+        stage.error(frame, UNKNOWN_CAPABILITY)
+    assert read_records(frame) == [b"error 2"], frame.data
+    assert (requests[-1].ids, name_of(requests[-1])) == (requests[0].ids, b"conformance/none")

@@ -86,12 +86,7 @@ def limit_of_16384_bytes_for_headers_can_be_used(stage: Stage) -> None:
     for index in range(len(payload) // 1_000):
         send_fragment(stage, request, index, len(payload) // 1_000)
     first = stage.answer_to(request)
-    index, count = fragment_of(first)
-    parts = {index: first.data}
-    while len(parts) < count:
-        frame = stage.answer_to(request)
-        parts[fragment_of(frame)[0]] = frame.data
-    assert first.flags & HEADERS and b"".join(parts[index] for index in range(count)) == payload
+    assert first.flags & HEADERS and stage.collect(first) == payload
 
 
 @extended

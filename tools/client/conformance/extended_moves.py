@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from extended_errors import unanswered_heartbeat
 from extended_routers import shut_down
-from fields import ID_TAKEN, OVERLOADED, UNAUTHORISED, UNREACHABLE
+from fields import (
+    COOKIE, HEARTBEAT, ID_TAKEN, OVERLOADED, REGISTER, SHUTS_DOWN, UNAUTHORISED, UNREACHABLE)
 from frames import Frame
-from harness import ACK, COOKIE, HEARTBEAT, REGISTER, ROUTER
+from harness import ROUTER, router_ack
 from registry import extended
 from stage import Stage
 
@@ -19,14 +20,10 @@ def request_at(stage: Stage, kind: int, router: int) -> Frame:
         frame.type == kind and stage.router_of(frame) == router))
 
 
-def answer(stage: Stage, request: Frame, kind: int, tlvs: bytes) -> None:
-    stage.send(Frame(kind, request.type * (kind == ACK), 0, 0, request.source, ROUTER,
-                     *request.ids, data=tlvs))
-
-
 def answer_hello(stage: Stage, router: int, condition: int) -> None:
-    answer(stage, request_at(stage, HELLO, router), COOKIE,
-           bytes((44, 24, *bytes(24), TLV_CONDITION, 1, condition)))
+    hello = request_at(stage, HELLO, router)
+    stage.send(Frame(COOKIE, 0, 0, 0, hello.source, ROUTER, *hello.ids,
+                     data=bytes((44, 24, *bytes(24), TLV_CONDITION, 1, condition))))
 
 
 def register_after_loss(stage: Stage) -> Frame:
@@ -63,8 +60,8 @@ def router_that_stays_overloaded_is_left(stage: Stage) -> None:
 def router_that_is_cut_off_is_left_only_for_one_that_is_not(stage: Stage) -> None:
     for condition in (CUT_OFF, NO_MOVES):
         assert not any(map(is_register, stage.frames)), "it moves to a router that is cut off"
-        answer(stage, unanswered_heartbeat(stage), ACK,
-               bytes((34, 1, 2, TLV_CONDITION, 1, CUT_OFF)))
+        stage.send(router_ack(unanswered_heartbeat(stage),
+                              told=SHUTS_DOWN + bytes((TLV_CONDITION, 1, CUT_OFF))))
         answer_hello(stage, 1, condition)
         if condition == CUT_OFF:
             request_at(stage, HEARTBEAT, 0)

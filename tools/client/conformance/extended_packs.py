@@ -5,12 +5,14 @@ from __future__ import annotations
 import struct
 from collections.abc import Iterator
 
+from extended_receiving import send_fragment
 from fields import (
-    EXTENDED, FINAL, RECORD, TAKEN, TLV_NAME, UNAUTHORISED, attempt_of, is_posted, name_of)
-from frames import PACKED, Frame
-from harness import MESSAGE, REPORT
-from registry import extended
-from stage import ANN, INCARNATION, OTHER, OTHER_NAME, WORK, WORK_NAME, Stage
+    EXTENDED, FINAL, MESSAGE, RECORD, REPORT, TAKEN, TLV_NAME, UNAUTHORISED, attempt_of, is_posted,
+    name_of)
+from frames import PACKED, Frame, read_records
+from harness import INCARNATION
+from registry import alone, extended
+from stage import ANN, OTHER, OTHER_NAME, WORK, WORK_NAME, Stage, address
 
 TLV_LEAD, TO_PROVIDER = 60, 0x80
 OWN_IDS = struct.Struct("!HBQQ")
@@ -84,3 +86,36 @@ def each_message_of_a_pack_for_a_capability_is_taken_once(stage: Stage) -> None:
                                   tlvs=[(TLV_NAME, WORK_NAME.encode())]), TAKEN)
         stage.printed("begun m3", "begun m4", "begun m2", "begun m5")
     stage.nothing_more_is_printed()
+
+
+@extended
+def batch_is_unpacked(stage: Stage) -> None:
+    stage.say(b"\0\6note a\0\6note b" + OWN_IDS.pack(0x8006, 0, 8, 9) + b"note c", PACKED)
+    stage.printed("note a", "note b", "note c")
+
+
+@extended
+def batch_in_fragments_is_unpacked(stage: Stage) -> None:
+    records = [struct.pack("!H", 998) + text.ljust(998) for text in (b"note a", b"note b")]
+    batch = stage.compose(b"".join(records), PACKED)
+    for index in (3, 1, 0, 1, 2):
+        send_fragment(stage, batch, index, 4, 500)
+    stage.printed("note a", "note b")
+
+
+@extended
+@alone  # a client that is preempted between two messages does not batch them
+def small_messages_share_frames(stage: Stage) -> None:
+    arrived: dict[tuple[int, int], int] = {}
+
+    def respond(frame: Frame) -> None:
+        if is_posted(frame):
+            arrived[frame.ids] = len(read_records(frame))
+        stage.accept(frame)
+
+    stage.accept(stage.post())
+    stage.forget()
+    stage.order(f"burst {address(ANN)} 500")
+    assert (line := stage.line(respond)) == "delivered", f"the adapter printed {line!r}"
+    assert sum(arrived.values()) == 500
+    assert len(arrived) < 200, f"{len(arrived)} frames for 500 messages"

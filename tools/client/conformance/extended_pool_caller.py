@@ -2,14 +2,14 @@
 """Scenarios in which the client moves its queued request to another provider."""
 from __future__ import annotations
 
-from fields import DRAINING, EXTENDED, REPEATED, UNKNOWN_AGENT, is_probe, is_request, name_of
+from fields import DRAINING, MESSAGE, REPEATED, UNKNOWN_AGENT, is_probe, is_request, name_of
 from frames import Frame
-from harness import MESSAGE, REPORT
+from harness import ACK_FLAGS, INCARNATION
 from registry import extended
 from signals import (
     CLOSED, FIND_SLOT, FREE, FULL, HANDS_OVER, IS_DRAINING, NONE_QUEUED, NOT_RECALLED, RECALL,
-    RECALL_DONE, RECALLED, signal_of)
-from stage import ANN, BOB, EVE, INCARNATION, OTHER, OTHER_NAME, Stage
+    RECALLED, RECALL_DONE, signal_of)
+from stage import ANN, BOB, EVE, OTHER, OTHER_NAME, Stage
 
 
 def is_ping(frame: Frame) -> bool:
@@ -59,8 +59,8 @@ class Pool:
     def respond(self, probe: Frame, kind: int, by: bytes) -> None:
         signal = signal_of(probe)._replace(kind=kind, value=INCARNATION if is_recall(probe) else 1)
         status, flags = self.stage.queues.get(by, (NONE_QUEUED, 0))
-        self.stage.send(Frame(MESSAGE, 0, 0, EXTENDED | REPORT | flags, probe.source, by,
-                              INCARNATION, status, (signal.tlv(),)))
+        self.stage.send(Frame(MESSAGE, 0, 0, ACK_FLAGS | flags, probe.source, by, INCARNATION,
+                              status, (signal.tlv(),)))
 
     def recall_for(self, target: bytes, kind: int = FREE) -> Frame:
         """The target responds to each probe, until the client recalls the request."""

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from extended_answering import begin
-from fields import CANCEL, PROBE, REPEATED, TAKEN, TLV_NAME, with_attempt
+from fields import CANCEL, INFORM, PROBE, REPEATED, TAKEN, TLV_NAME, with_attempt
 from frames import Frame
-from harness import INFORM
 from registry import extended, with_one_slot
 from signals import (
     CLOSED, FIND_SLOT, FREE, FULL, HANDS_OVER, IS_DRAINING, NONE_QUEUED, NOT_RECALLED, RECALL,
-    RECALL_DONE, RECALLED, Signal, signal_of)
+    RECALLED, RECALL_DONE, Signal, signal_of)
 from stage import ANN, LONG_MS, WORK_NAME, Stage
 
 NAME = TLV_NAME, WORK_NAME.encode()

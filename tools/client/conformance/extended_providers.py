@@ -5,13 +5,13 @@ from __future__ import annotations
 import time
 
 from fields import (
-    ASK, DRAINING, EXTENDED, MALFORMED, NO_PROVIDER, OVERLOADED, QUERY, REPEATED, UNKNOWN_AGENT,
-    UNKNOWN_CAPABILITY, UNREACHABLE, UNSETTLED, attempt_of, is_posted, is_probe, is_request,
-    name_of, order_of, probe_data)
+    ACKNOWLEDGE, ASK, DRAINING, EXTENDED, INFORM, MALFORMED, MESSAGE, NO_PROVIDER, OVERLOADED,
+    QUERY, REPEATED, UNKNOWN_AGENT, UNKNOWN_CAPABILITY, UNREACHABLE, UNSETTLED, WANT_ERROR,
+    attempt_of, is_posted, is_probe, is_request, name_of, order_of, probe_data)
 from frames import Frame, read_tlvs
-from harness import ACKNOWLEDGE, INFORM, MESSAGE, WANT_ERROR
+from harness import INCARNATION, router_error
 from registry import extended
-from stage import ANN, BOB, EVE, INCARNATION, OTHER, OTHER_NAME, Stage
+from stage import ANN, BOB, EVE, OTHER, OTHER_NAME, Stage
 
 WITH_UNAVAILABLE, ONLY_UNAVAILABLE = 1, 4  # in TLV 40 of a query
 
@@ -187,6 +187,16 @@ def unreachable_or_silent_provider_keeps_its_request(stage: Stage) -> None:
         for _ in range(6):
             stage.error(ping(stage), UNKNOWN_AGENT, flag)
     stage.never("the request was repeated", is_anew, 2.1)
+    stage.finish(request)
+
+
+@extended
+def provider_whose_lease_has_expired_keeps_its_request(stage: Stage) -> None:
+    """The error is the same as after a deregistration, but the router's verdict is "may run"."""
+    request = in_hand(stage)
+    for _ in range(6):
+        stage.send(router_error(ping(stage), UNKNOWN_AGENT))
+    stage.never("the request was repeated", is_anew)
     stage.finish(request)
 
 

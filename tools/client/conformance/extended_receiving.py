@@ -5,10 +5,11 @@ from __future__ import annotations
 import struct
 
 from fields import (
-    ASK, ATTEMPT, DRAINING, HELD, NOT_SEEN, OVERLOADED, PARTIAL, PROBE, REFUSED, REPEATED, TAKEN,
-    TLV_FRAGMENT, TLV_NAME, TOO_LARGE, UNKNOWN_CAPABILITY, order_tlv, partial_details, with_attempt)
+    ASK, ATTEMPT, DEREGISTER, DRAINING, EXTENDED, FRAGMENT, HELD, INFORM, NOT_SEEN, OVERLOADED,
+    PARTIAL, PROBE, REFUSED, REPEATED, REPORT, TAKEN, TLV_FRAGMENT, TLV_NAME, TOO_LARGE,
+    UNKNOWN_CAPABILITY, WANT_ERROR, order_tlv, partial_details, with_attempt)
 from frames import PACKED, Frame
-from harness import DEREGISTER, FRAGMENT, INFORM, WANT_ERROR
+from harness import ECHO
 from registry import extended
 from stage import BOB, WORK_NAME, Stage
 
@@ -261,3 +262,22 @@ def provider_of_a_pattern_asks_for_the_name(stage: Stage) -> None:
     assert (report.state, report.details) == (REFUSED, bytes((UNKNOWN_CAPABILITY,))), report[1:4]
     stage.send(with_attempt(request, 2)._replace(tlvs=NAMED))
     stage.printed("begun a")
+
+
+@extended
+def fragments_are_reassembled_in_any_order(stage: Stage) -> None:
+    data = bytes(index * 7 % 251 for index in range(20_000))
+    request = stage.job(data)._replace(destination=ECHO)
+    for index in (0, *range(19, 3, -1), 2, 1, 3):
+        send_fragment(stage, request, index, 20)
+    assert stage.collect(stage.answer_to(request)) == data
+
+
+@extended
+def garbage_is_ignored(stage: Stage) -> None:
+    good = stage.compose(b"note bad")
+    whole = good.encode()
+    flagged = [good._replace(flags=EXTENDED | flag).encode() for flag in (FRAGMENT, REPORT, PACKED)]
+    for datagram in (b"", b"x", whole[:63], whole + b"x", b"\0" + whole[1:], *flagged):
+        stage.bench.router.sendto(datagram, stage.bench.client)
+    stage.nothing_more_is_printed()

@@ -8,9 +8,11 @@ import time
 
 from extended_errors import unanswered_heartbeat
 from extended_providers import WITH_UNAVAILABLE, query_flags
-from fields import EXTENDED, OVERLOADED, QUERY, UNAUTHORISED, attempt_of, name_of
+from fields import (
+    ERROR, EXTENDED, HEARTBEAT, OVERLOADED, QUERY, REGISTER, SHUTS_DOWN, UNAUTHORISED, attempt_of,
+    name_of)
 from frames import Frame, read_tlvs
-from harness import ACK, ERROR, HEARTBEAT, REGISTER, ROUTER
+from harness import ROUTER, router_ack
 from registry import extended, with_one_router
 from stage import BOB, OTHER_NAME, Stage
 
@@ -20,8 +22,7 @@ TLV_SESSION, TLV_HEARTBEAT, TLV_RETRY = 41, 50, 51
 def shut_down(stage: Stage) -> Frame:
     """The router says so in the ack of the heartbeat that is returned. Then all are silent."""
     heartbeat = unanswered_heartbeat(stage)
-    stage.send(Frame(ACK, HEARTBEAT, 0, 0, heartbeat.source, ROUTER, *heartbeat.ids,
-                     data=bytes((34, 1, 2))))
+    stage.send(router_ack(heartbeat, told=SHUTS_DOWN))
     return heartbeat
 
 

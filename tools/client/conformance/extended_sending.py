@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from fields import (
-    HELD, MALFORMED, OVERLOADED, PARTIAL, REPEATED, attempt_of, fragment_of, is_posted, name_of,
-    order_of, partial_details, with_attempt)
+    HELD, MALFORMED, OVERLOADED, PARTIAL, REPEATED, WANT_ERROR, attempt_of, fragment_of, is_posted,
+    name_of, order_of, partial_details, with_attempt)
 from frames import Frame
-from harness import WANT_ERROR
+from harness import INCARNATION
 from registry import extended
-from stage import ANN, BOB, INCARNATION, OTHER, OTHER_NAME, Stage
+from stage import ANN, BOB, OTHER, OTHER_NAME, Stage
 
 
 def sent_fragments(stage: Stage) -> dict[int, Frame]:

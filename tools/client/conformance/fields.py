@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The flags, TLVs and reports of extended frames, by routing/agent-protocol.md."""
+"""The flags, TLVs and ACK entries of frames, by routing/agent-protocol.md."""
 from __future__ import annotations
 
 import struct
@@ -7,17 +7,23 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from frames import Frame
-from harness import FRAGMENT, MESSAGE, REPORT, REQUEST
 
+MESSAGE, REGISTER, HEARTBEAT, DEREGISTER, ACK, ERROR, COOKIE = 1, 16, 17, 18, 21, 22, 24
 QUERY, QUERY_REPLY = 19, 20
-FAILURE = 0x07
+FAILURE, INFORM, REQUEST = 0x07, 0x08, 0x13
+WANT_ERROR, FRAGMENT, ACKNOWLEDGE, REPORT = 1, 16, 64, 128
 EXTENDED, REPEATED, PROBE, HEADERS, ATTEMPT, PART = 256, 512, 1_024, 2_048, 0x7000, 32_768
 UNREACHABLE, UNSETTLED, ID_TAKEN, FINAL = 512, 1_024, 2_048, 32_768  # flags of errors
+OFFERS_SHARING, ACCEPTS_PADDING = 512, 2_048  # flags of requests to a router
+TRACED_BATCHES = 16_384  # a flag of ACK frames
 TAKEN, HELD, PARTIAL, REFUSED, NOT_SEEN, READY = range(1, 7)
 UNKNOWN_AGENT, UNKNOWN_CAPABILITY, NO_PROVIDER, HOP_LIMIT, LIFETIME, MALFORMED = range(1, 7)
 UNAUTHORISED, RATE_LIMITED, DRAINING, OVERLOADED, TOO_LARGE = range(7, 12)
-SUPERSEDED = 13
+SUPERSEDED, CONFLICT = 13, 14
 TLV_NAME, TLV_FRAGMENT, TLV_ORDER, TLV_PART = 1, 2, 7, 8
+TLV_LEASE, TLV_ADDS, TLV_SINCE, TLV_DEPARTURE, TLV_FORMERS, TLV_OUTAGES = 33, 42, 48, 53, 54, 55
+MAY_RUN, GONE = 1, 2  # verdicts in TLV_DEPARTURE
+SHUTS_DOWN = bytes((34, 1, 2))  # the TLV in the `ack` frame for a heartbeat
 ASK, CANCEL = 1, 2  # the first byte of a probe
 RECORD = struct.Struct("!QQBBHH")
 
@@ -83,6 +89,18 @@ def partial_details(count: int, arrived: set[int]) -> bytes:
     bits = sum(1 << index - base for index in arrived if index >= base)
     length = (bits.bit_length() + 7) // 8
     return struct.pack("!HH", count, gapless) + bits.to_bytes(length, "little")
+
+
+def taken_details(frame: Frame) -> bytes:
+    """The details that accept a message, and so all before it in its run."""
+    if TLV_ORDER not in dict(frame.tlvs):
+        return b""
+    run, number, _ = order_of(frame)
+    return struct.pack("!II", run, (number + 1) % 2**32)
+
+
+def ack_entry(frame: Frame, state: int, details: bytes) -> bytes:
+    return RECORD.pack(*frame.ids, state, attempt_of(frame), 0, len(details)) + details
 
 
 def with_headers(data: bytes, value: bytes) -> bytes:

@@ -9,6 +9,7 @@ from typing import NamedTuple
 HEADER = struct.Struct("!HBBBBBBHHI16s16sQQ")
 REPORT_HEAD = struct.Struct("!QQHHBB")
 PACKED = 32
+FOLLOWS, ANSWERS_OFFER, SHARED, CONFIRMS_PADDING = 1, 2, 4, 8  # in Frame.marks
 FILLER_IDS = b"\x08" + bytes(16)  # of a record that only gives a pack its length
 
 
@@ -24,26 +25,28 @@ class Frame(NamedTuple):
     tlvs: tuple[tuple[int, bytes], ...] = ()
     data: bytes = b""
     datagram: bytes = b""  # from which it was decoded
+    marks: int = 0  # bits 0 to 3 of byte 6
 
     def encode(self, lifetime_ms: int = 0) -> bytes:
         tlvs = b"".join(bytes((kind, len(value))) + value for kind, value in self.tlvs)
         tlvs += bytes(-len(tlvs) % 16)
         return HEADER.pack(0x5048, 16 | 4 + len(tlvs) // 16, self.type, self.performative,
-                           self.addressing, 0x50, 7, self.flags, len(self.data), lifetime_ms,
-                           self.destination, self.source, self.conversation, self.message
-                           ) + tlvs + self.data
+                           self.addressing, 0x50 | self.marks, 7, self.flags, len(self.data),
+                           lifetime_ms, self.destination, self.source, self.conversation,
+                           self.message) + tlvs + self.data
 
     @classmethod
     def decode(cls, datagram: bytes) -> Frame:
         (magic, length, kind, performative, addressing, priority, hops, flags, payload, _,
          destination, source, conversation, message) = HEADER.unpack_from(datagram)
         header = (length & 15) * 16
-        assert (magic, length >> 4, priority & 14, hops) == (0x5048, 1, 0, 8), "the header is wrong"
+        assert (magic, length >> 4, hops) == (0x5048, 1, 8), "the header is wrong"
+        assert not priority & SHARED, "the router has not offered to read shared datagrams"
         assert header + payload == len(datagram), "the lengths do not fill the datagram"
         assert len(datagram) <= 1_472, "the datagram does not fit an Ethernet frame"
         return cls(kind, performative, addressing, flags, destination, source, conversation,
                    message, tuple(read_tlvs(datagram[HEADER.size:header])), datagram[header:],
-                   datagram)
+                   datagram, priority & 15)
 
     @property
     def ids(self) -> tuple[int, int]:
@@ -51,8 +54,8 @@ class Frame(NamedTuple):
 
     @property
     def follows(self) -> bool:
-        """Whether a frame that was decoded follows a redirect."""
-        return bool(self.datagram[6] & 1)
+        """Whether the frame follows a redirect."""
+        return bool(self.marks & FOLLOWS)
 
     @property
     def lifetime(self) -> int:

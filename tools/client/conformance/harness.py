@@ -14,16 +14,37 @@ import uuid
 from collections.abc import Callable
 from typing import Any
 
-from frames import REPORT_HEAD, Frame, read_records, read_tlvs
+from fields import (
+    ACCEPTS_PADDING, ACK, ACKNOWLEDGE, ATTEMPT, CONFLICT, COOKIE, ERROR, EXTENDED, FRAGMENT,
+    HEARTBEAT, MESSAGE, OFFERS_SHARING, REGISTER, REPORT, TAKEN, TLV_ADDS, TLV_DEPARTURE, TLV_LEASE,
+    TLV_OUTAGES, TRACED_BATCHES, ack_entry, taken_details, with_attempt)
+from frames import ANSWERS_OFFER, CONFIRMS_PADDING, PACKED, Frame, read_records, read_tlvs
 
 NAMESPACE = uuid.UUID("971377db-e540-595a-9565-2be427ee1e9c")
 ROUTER = uuid.UUID("0defc982-00ec-5fb1-a4de-2d3136f46670").bytes
-MESSAGE, REGISTER, HEARTBEAT, DEREGISTER, ACK, ERROR, COOKIE = 1, 16, 17, 18, 21, 22, 24
-WANT_ERROR, FRAGMENT, ACKNOWLEDGE, REPORT = 1, 16, 64, 128
-INFORM, REQUEST = 0x08, 0x13
 ECHO = uuid.uuid5(NAMESPACE, "conformance/echo").bytes
 PEER = uuid.UUID("10000000-0000-4000-8000-000000000001").bytes
 PATIENCE = 5.0  # seconds for what must happen
+INCARNATION = 9
+ACK_FLAGS = EXTENDED | REPORT | PACKED | TRACED_BATCHES  # of every ACK frame
+UPTIME_MS = 1_000  # of a router, when the client's session began
+
+
+def router_ack(request: Frame, lease_ms: int = 3_000, told: bytes = b"") -> Frame:
+    """A router's `ack` frame. `told`: the TLVs for any request but a register."""
+    if request.type == REGISTER:
+        told = struct.pack("!BBI", TLV_LEASE, 4, lease_ms)
+        if TLV_ADDS in dict(read_tlvs(request.data)):
+            told += bytes((TLV_ADDS, 0))
+        told += struct.pack("!BBBBI", TLV_DEPARTURE, 0, TLV_OUTAGES, 4, UPTIME_MS)
+    marks = ANSWERS_OFFER | (CONFIRMS_PADDING if request.flags & ACCEPTS_PADDING else 0)
+    return Frame(ACK, request.type, 0, 0, request.source, ROUTER, *request.ids, data=told,
+                 marks=marks if request.flags & OFFERS_SHARING else 0)
+
+
+def router_error(frame: Frame, code: int, flags: int = 0, data: bytes = b"") -> Frame:
+    echoed = 0 if code == CONFLICT else frame.flags & (EXTENDED | ATTEMPT)
+    return Frame(ERROR, code, 0, echoed | flags, frame.source, ROUTER, *frame.ids, data=data)
 
 
 class Bench:
@@ -39,7 +60,6 @@ class Bench:
         self.client = ("127.0.0.1", 0)
         self.agent = b""
         self.quiet = False  # does not answer heartbeats
-        self.reports = False  # all messages at once
         self.message = 1_000
         self.secret_file = tempfile.NamedTemporaryFile()
         self.change_secret()
@@ -74,8 +94,6 @@ class Bench:
             self.router = ready[0]
             frame = Frame.decode(datagram)
             self.agent = frame.source
-            if frame.type == MESSAGE and self.reports and not frame.flags & REPORT:
-                self.report(frame)
             if frame.type != HEARTBEAT or self.quiet:
                 return frame
             self.acknowledge(frame)
@@ -104,16 +122,11 @@ class Bench:
         self.router.sendto(frame.encode(), self.client)
 
     def acknowledge(self, request: Frame, lease_ms: int = 3_000, told: bytes = b"") -> None:
-        """As a router answers a request. `told`: the TLVs for any but a register."""
-        data = struct.pack("!BBI", 33, 4, lease_ms) if request.type == REGISTER else told
-        self.send(Frame(ACK, request.type, destination=request.source, source=ROUTER,
-                        conversation=request.conversation, message=request.message, data=data))
+        self.send(router_ack(request, lease_ms, told))
 
     def refuse(self, frame: Frame, code: int, reason: str = "") -> None:
         text = bytes((code,)) + reason.encode()
-        self.send(Frame(ERROR, code, destination=frame.source, source=ROUTER,
-                        conversation=frame.conversation, message=frame.message,
-                        data=bytes((5, len(text))) + text if reason else b""))
+        self.send(router_error(frame, code, data=bytes((5, len(text))) + text if reason else b""))
 
     def register(self) -> Bench:
         self.acknowledge(self.expect("a registration", lambda frame: frame.type == REGISTER))
@@ -153,30 +166,15 @@ class Bench:
     def tell(self, data: bytes, flags: int = 0, **fields: Any) -> Frame:
         """A message of the other agent."""
         self.message += 1
-        frame = Frame(MESSAGE, flags=flags, data=data, source=PEER, destination=self.agent,
-                      conversation=77, message=self.message)._replace(**fields)
+        frame = Frame(MESSAGE, 0, 0, EXTENDED | flags, self.agent, PEER, 77, self.message,
+                      data=data)._replace(**fields)
+        if flags & ACKNOWLEDGE:
+            frame = with_attempt(frame, 1)
         self.send(frame)
         return frame
 
-    def report(self, frame: Frame, received: int = 1, granted: int = 1, missing: int = -1,
-               code: int = 0) -> None:
-        """Tells how far a message has arrived, or why it is not accepted."""
+    def report(self, frame: Frame, state: int = TAKEN, details: bytes = b"") -> None:
+        """The other agent's ACK, if the frame asks for one."""
         if frame.flags & (ACKNOWLEDGE | FRAGMENT):
-            gaps = struct.pack("!HH", missing, 1) if missing >= 0 else b""
-            self.tell(REPORT_HEAD.pack(*frame.ids, received, granted, code, len(gaps) // 4) + gaps,
-                      REPORT)
-
-    def collect(self, first: Frame) -> bytes:
-        """The whole of a message whose first frame has come; grants and reports it."""
-        if not first.flags & FRAGMENT:
-            self.report(first)
-            return first.data
-        parts, frame = {}, first
-        while True:
-            index, count = struct.unpack("!HH", dict(frame.tlvs)[2])
-            parts[index] = frame.data
-            received = next((i for i in range(count) if i not in parts), count)
-            self.report(frame, received, min(count, received + 32))
-            if received == count:
-                return b"".join(parts[i] for i in range(count))
-            frame = self.expect("the next fragment", lambda other: other.ids == first.ids)
+            entry = ack_entry(frame, state, taken_details(frame) if state == TAKEN else details)
+            self.send(Frame(MESSAGE, 0, 0, ACK_FLAGS, frame.source, PEER, INCARNATION, data=entry))

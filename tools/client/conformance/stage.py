@@ -16,19 +16,19 @@ from collections.abc import Callable
 from typing import Any, TypeVar
 
 from fields import (
-    ATTEMPT, EXTENDED, NOT_SEEN, PROBE, QUERY, QUERY_REPLY, RECORD, REFUSED, TAKEN, TLV_ORDER,
-    Report, attempt_of, is_posted, is_request, order_of, probe_data, read_states)
-from frames import Frame
-from harness import (
-    ACKNOWLEDGE, ERROR, HEARTBEAT, INFORM, MESSAGE, NAMESPACE, REGISTER, REPORT, REQUEST, ROUTER,
-    WANT_ERROR, Bench)
+    ACKNOWLEDGE, EXTENDED, GONE, HEARTBEAT, INFORM, MAY_RUN, MESSAGE, NOT_SEEN, NO_PROVIDER,
+    PARTIAL, PROBE, QUERY, QUERY_REPLY, REFUSED, REGISTER, REPORT, REQUEST, TAKEN, TLV_DEPARTURE,
+    TLV_FORMERS, TLV_SINCE, UNKNOWN_AGENT, UNREACHABLE, UNSETTLED, WANT_ERROR, Report, ack_entry,
+    fragment_of, is_posted, is_request, partial_details, probe_data, read_states, taken_details,
+    with_attempt)
+from frames import Frame, read_tlvs
+from harness import ACK_FLAGS, INCARNATION, NAMESPACE, ROUTER, Bench, router_error
 
 ANN, BOB, EVE, MARKER = (uuid.UUID(f"20000000-0000-4000-8000-00000000000{digit}").bytes
                          for digit in "1234")
 BASIC = uuid.UUID("20000000-0000-4000-8000-000000000005").bytes  # its reports stay in `frames`
 OTHER_NAME, WORK_NAME = "conformance/other", "conformance/work"  # of the stage; of the client
 OTHER, WORK = (uuid.uuid5(NAMESPACE, name).bytes for name in (OTHER_NAME, WORK_NAME))
-INCARNATION = 9
 PATIENCE = 10.0  # seconds for what must happen
 LONG_MS = 25_000  # the timeout of a call that must not end by it
 SO_TIMESTAMPNS, SO_MEMINFO = 35, 55  # of Linux; the module socket lacks them
@@ -62,6 +62,7 @@ class Stage:
         self.silent = False  # the routers answer no register and no heartbeat
         self.lease_ms, self.told = 3_000, b""  # in the acks of registers, and of heartbeats
         self.queues: dict[bytes, tuple[int, int]] = {}  # queue status and flags, by provider
+        self.gone: set[bytes] = set()  # agents that have ended, according to the routers' errors
         self.message = 5_000
 
     def start(self) -> None:
@@ -97,6 +98,8 @@ class Stage:
         if frame.type == MESSAGE and frame.flags & REPORT and not basic:
             self.reports += read_states(frame)
             self.acks.append(frame)
+        elif frame.type == QUERY and frame.data[0] == TLV_DEPARTURE:
+            self.tell_departure(frame)
         else:
             self.frames.append(frame)
 
@@ -272,18 +275,25 @@ class Stage:
 
     def report(self, frame: Frame, state: int, details: bytes = b"", by: bytes = ANN,
                incarnation: int = INCARNATION) -> None:
-        record = RECORD.pack(*frame.ids, state, attempt_of(frame), 0, len(details)) + details
         status, flags = self.queues.get(by, (0, 0))
-        self.send(Frame(MESSAGE, 0, 0, EXTENDED | REPORT | flags, frame.source, by, incarnation,
-                        status, data=record))
+        self.send(Frame(MESSAGE, 0, 0, ACK_FLAGS | flags, frame.source, by, incarnation, status,
+                        data=ack_entry(frame, state, details)))
 
     def accept(self, frame: Frame, by: bytes = ANN, incarnation: int = INCARNATION) -> None:
         """Reports a message as taken, and so all before it in its run."""
-        details = b""
-        if TLV_ORDER in dict(frame.tlvs):
-            run, number, _ = order_of(frame)
-            details = struct.pack("!II", run, (number + 1) % 2**32)
-        self.report(frame, TAKEN, details, by, incarnation)
+        self.report(frame, TAKEN, taken_details(frame), by, incarnation)
+
+    def collect(self, first: Frame) -> bytes:
+        """Acknowledges the fragments of a message, one of which has come. Returns its payload."""
+        count = fragment_of(first)[1]
+        parts = {fragment_of(first)[0]: first.data}
+        while len(parts) < count:
+            self.report(with_attempt(first, 0), PARTIAL, partial_details(count, set(parts)))
+            frame = self.expect("the next fragment", lambda other: (
+                other.ids == first.ids and fragment_of(other)[1] == count))
+            parts[fragment_of(frame)[0]] = frame.data
+        self.accept(first)
+        return b"".join(parts[index] for index in range(count))
 
     def decline(self, frame: Frame, code: int, by: bytes = ANN) -> None:
         self.report(frame, REFUSED, bytes((code,)), by)
@@ -295,13 +305,23 @@ class Stage:
     # What routers send.
 
     def error(self, frame: Frame, code: int, flags: int = 0, data: bytes = b"") -> None:
-        self.send(Frame(ERROR, code, 0, EXTENDED | frame.flags & ATTEMPT | flags, frame.source,
-                        ROUTER, *frame.ids, data=data))
+        """An agent that the error shows to be missing counts as gone from then on."""
+        if code in (UNKNOWN_AGENT, NO_PROVIDER) and not flags & (UNREACHABLE | UNSETTLED):
+            self.gone.add(frame.destination)
+        self.send(router_error(frame, code, flags, data))
 
     def query(self) -> Frame:
         return self.expect("a query", lambda frame: frame.type == QUERY)
 
+    def tell_departure(self, query: Frame) -> None:
+        data = bytes((TLV_DEPARTURE, 1, MAY_RUN))
+        if dict(read_tlvs(query.data))[TLV_DEPARTURE] in self.gone:
+            data = struct.pack("!BBBBBI", TLV_DEPARTURE, 1, GONE, TLV_SINCE, 4, 0)
+        self.send(Frame(QUERY_REPLY, 0, 0, EXTENDED, query.source, ROUTER, *query.ids, data=data))
+
     def list_providers(self, query: Frame, *providers: bytes, flags: int = EXTENDED) -> None:
         data = b"".join(struct.pack("!BB16sHHHBB", 38, 24, each, 50, 100, 0, 1, 0)
                         for each in providers)
+        if TLV_FORMERS in dict(read_tlvs(query.data)):
+            data += bytes((TLV_FORMERS, 1, 1))  # no former provider is missing
         self.send(Frame(QUERY_REPLY, 0, 0, flags, query.source, ROUTER, *query.ids, data=data))

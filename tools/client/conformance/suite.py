@@ -36,14 +36,14 @@ import sys
 import tempfile
 import time
 import traceback
-import uuid
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
-from frames import PACKED, Frame, read_records, read_reports, read_tlvs
-from harness import (
-    ACK, ACKNOWLEDGE, DEREGISTER, ECHO, FRAGMENT, HEARTBEAT, INFORM, MESSAGE, NAMESPACE, PATIENCE,
-    PEER, REGISTER, REPORT, REQUEST, ROUTER, WANT_ERROR, Bench)
+from fields import (
+    ACKNOWLEDGE, CONFLICT, DEREGISTER, HEARTBEAT, INFORM, MESSAGE, REGISTER, REQUEST, SHUTS_DOWN,
+    is_request)
+from frames import Frame, read_tlvs
+from harness import ECHO, PATIENCE, ROUTER, Bench
 from proofs import ROUTER_PUBLIC, check_proofs, check_tag, session_key
 from registry import ALONE, EXTENDED_SCENARIOS, SCENARIOS, WITH_ONE_ROUTER, WITH_ONE_SLOT, scenario
 from stage import Stage
@@ -54,14 +54,6 @@ for topic in ("sending", "errors", "providers", "calling", "answering", "receivi
               "waits", "reports", "limits", "routers", "moves", "basic", "packs", "policies",
               "pool_caller", "pool_provider"):
     importlib.import_module(f"extended_{topic}")
-
-
-def is_request(frame: Frame) -> bool:
-    return frame.type == MESSAGE and frame.performative == REQUEST
-
-
-def is_for(destination: bytes) -> Callable[[Frame], bool]:
-    return lambda frame: frame.destination == destination
 
 
 def is_answer_to(request: Frame) -> Callable[[Frame], bool]:
@@ -106,9 +98,7 @@ def router_that_shuts_down_is_left_at_once(bench: Bench) -> None:
     bench.register().quiet = True
     heartbeat = bench.expect("a heartbeat", lambda frame: frame.type == HEARTBEAT)
     assert len(heartbeat.data) >= 3, "the ack needs room for the router's state"
-    bench.send(Frame(ACK, HEARTBEAT, destination=heartbeat.source, source=ROUTER,
-                     conversation=heartbeat.conversation, message=heartbeat.message,
-                     data=bytes((34, 1, 2))))
+    bench.acknowledge(heartbeat, told=SHUTS_DOWN)
     frame = bench.expect("a registration", lambda frame: frame.type == REGISTER, 0.5)
     assert bench.router is bench.sockets[1], "at the other router"
     session = dict(read_tlvs(frame.data)).get(41, b"")
@@ -131,8 +121,7 @@ def check_move(bench: Bench, shuts_down: bool) -> None:
     heartbeat = bench.expect("a heartbeat", lambda frame: frame.type == HEARTBEAT)
     old = bench.client
     if shuts_down:
-        bench.send(Frame(ACK, HEARTBEAT, 0, 0, heartbeat.source, ROUTER, *heartbeat.ids,
-                         data=bytes((34, 1, 2))))
+        bench.acknowledge(heartbeat, told=SHUTS_DOWN)
     bench.expect("a registration at the other router", is_at_new_router)
     assert is_answered_through(bench, 0, old), "the new router has not acknowledged yet"
     bench.quiet = False
@@ -159,188 +148,6 @@ def superseded_agent_does_not_come_back(bench: Bench) -> None:
 
 
 @scenario
-def request_is_answered(bench: Bench) -> None:
-    request = bench.register().tell(b"abc", ACKNOWLEDGE, performative=REQUEST, destination=ECHO,
-                                    addressing=1)
-    answer = bench.expect("the answer", is_answer_to(request))
-    assert (answer.data, answer.destination, answer.addressing) == (b"abc", PEER, 0)
-    again = bench.expect("the answer again, since it was not reported", is_answer_to(request), 1.0)
-    assert again == answer
-    bench.report(answer)
-    left = bench.receive(0.3)
-    assert left is None or not is_answer_to(request)(left), "it was reported, and sent again"
-
-
-@scenario
-def repeated_message_is_taken_once(bench: Bench) -> None:
-    order = bench.register().tell(b"send 1 3", ACKNOWLEDGE)
-    for _ in range(3):
-        bench.send(order)
-    reported = bench.expect("a report", lambda frame: bool(frame.flags & REPORT))
-    assert [ids for ids, *_ in read_reports(reported)][0] == order.ids
-    bench.message_with(b"sent")
-    left = bench.receive(0.3)
-    while left is not None:
-        assert b"sent" not in read_records(left), "the order was obeyed twice"
-        left = bench.receive(0.3)
-
-
-@scenario
-def fragments_are_put_together_and_asked_for(bench: Bench) -> None:
-    bench.register()
-    data = bytes(index * 7 % 251 for index in range(19_500))
-    parts = [data[at:at + 1_000] for at in range(0, len(data), 1_000)]
-
-    def fragment(index: int) -> Frame:
-        return Frame(MESSAGE, REQUEST, 1, FRAGMENT | ACKNOWLEDGE, ECHO, PEER, 5, 6,
-                     ((2, struct.pack("!HH", index, len(parts))),), parts[index])
-
-    for index in [0, *range(len(parts) - 1, 0, -1)]:
-        if index != 3:
-            bench.send(fragment(index))
-    bench.expect("a question for the missing one", lambda frame: bool(
-        frame.flags & REPORT and next(read_reports(frame))[3] == [3]))
-    bench.send(fragment(3))
-    assert bench.collect(bench.expect("the answer", is_answer_to(fragment(0)))) == data
-
-
-@scenario
-def long_message_waits_for_grants(bench: Bench) -> None:
-    bench.register().tell(b"request conformance/other 200000")
-    first = bench.expect("a request", is_request)
-    assert first.flags & FRAGMENT and first.addressing == 1
-    count = struct.unpack("!HH", dict(first.tlvs)[2])[1]
-    frames = {dict(first.tlvs)[2]}  # by index: on a slow machine the first one is repeated
-    while (frame := bench.receive(0.03)) is not None:
-        frames.add(dict(frame.tlvs)[2])
-    assert len(frames) <= 32, f"{len(frames)} fragments before any were granted"
-    bench.report(first, 0, len(frames) + 8, missing=1)
-    again = [bench.expect("more fragments", is_request) for _ in range(9)]
-    indexes = [struct.unpack("!HH", dict(frame.tlvs)[2])[0] for frame in again]
-    assert sorted(indexes) == [1, *range(len(frames), len(frames) + 8)], indexes
-    assert {frame.destination for frame in again} == {PEER}, "the rest goes to who has the first"
-    bench.report(first, count, count)
-    bench.tell(b"12345", ACKNOWLEDGE, performative=INFORM, conversation=first.conversation,
-               message=first.message)
-    bench.message_with(b"answer 5")
-
-
-@scenario
-def packed_messages_in_fragments_are_unpacked(bench: Bench) -> None:
-    bench.register()
-    text = b"request conformance/a 1".ljust(1_000)
-    whole = 2 * (struct.pack("!H", len(text)) + text)
-    for index in (1, 0, 1):
-        bench.send(Frame(MESSAGE, 0, 0, FRAGMENT | PACKED | ACKNOWLEDGE, bench.agent, PEER, 5, 6,
-                         ((2, struct.pack("!HH", index, 2)),), whole[index * 1_100:][:1_100]))
-        if not bench.reports:
-            bench.expect("a question for the first one", lambda frame: bool(
-                frame.flags & REPORT and 0 in next(read_reports(frame))[3]))
-        bench.reports = True
-    seen: set[tuple[int, int]] = set()
-    while len(seen) < 2:
-        request = bench.expect("two requests", is_request)
-        seen.add(request.ids)
-        bench.tell(b"", performative=INFORM, conversation=request.conversation,
-                   message=request.message)
-
-
-@scenario
-def late_errors_do_not_end_a_message(bench: Bench) -> None:
-    for code in (2, 11):  # unknown-capability, too-large
-        bench.register() if not bench.agent else None
-        bench.tell(b"request conformance/other 60000", ACKNOWLEDGE)
-        old = [bench.expect("fragments", is_request) for _ in range(32)]
-        bench.refuse(old[0], code)
-        first = bench.expect("the name, or shorter fragments", lambda frame: is_request(frame) and (
-            1 in dict(frame.tlvs) if code == 2 else len(frame.data) < len(old[0].data)))
-        for frame in old[1:]:
-            bench.refuse(frame, code)
-        assert len(bench.collect(first)) == 60_000
-        bench.tell(b"12345", ACKNOWLEDGE, performative=INFORM, conversation=first.conversation,
-                   message=first.message)
-        bench.message_with(b"answer 5")
-
-
-@scenario
-def a_receiver_may_ask_for_the_name(bench: Bench) -> None:
-    bench.register().tell(b"request conformance/other 10")
-    first = bench.expect("a request", is_request)
-    bench.report(first, code=2)
-    named = bench.expect("the same with the name", lambda frame: 1 in dict(frame.tlvs))
-    assert named.ids == first.ids
-
-
-@scenario
-def only_the_agent_that_was_asked_answers(bench: Bench) -> None:
-    bench.register().tell(b"request " + str(uuid.UUID(bytes=PEER)).encode() + b" 10")
-    request = bench.expect("a request", is_request)
-    ids = {"conversation": request.conversation, "message": request.message}
-    bench.tell(b"wrong", performative=INFORM, source=bytes(15) + b"x", **ids)
-    bench.tell(b"right!", performative=INFORM, **ids)
-    bench.message_with(b"answer 6")
-
-
-@scenario
-def packed_messages_are_unpacked(bench: Bench) -> None:
-    orders = b"".join(struct.pack("!H", len(text)) + text
-                      for text in (b"request conformance/a 1", b"request conformance/b 1"))
-    bench.reports = True
-    own = b"request conformance/c 1"
-    orders += struct.pack("!HBQQ", len(own) | 0x8000, 0, 8, 9) + own
-    bench.register().tell(orders, PACKED | ACKNOWLEDGE)
-    for name in "abc":
-        wanted = uuid.uuid5(NAMESPACE, f"conformance/{name}").bytes
-        request = bench.expect(f"the request to {name}", is_for(wanted))
-        bench.tell(b"", performative=INFORM, conversation=request.conversation,
-                   message=request.message)
-
-
-@scenario
-def small_messages_share_frames(bench: Bench) -> None:
-    bench.register().tell(b"send 500 100", ACKNOWLEDGE)
-    seen: set[tuple[int, int]] = set()
-    count = 0
-    while True:
-        frame = bench.expect("more messages", lambda frame: not frame.flags & REPORT)
-        bench.report(frame)
-        if frame.ids not in seen:
-            seen.add(frame.ids)
-            records = read_records(frame)
-            count += sum(len(record) == 100 for record in records)
-            if b"sent" in records:
-                break
-    assert count == 500
-    assert len(seen) < 200, f"{len(seen)} frames for 500 messages"
-
-
-@scenario
-def unknown_name_is_said_once_and_then_an_error(bench: Bench) -> None:
-    bench.register().tell(b"request conformance/none 10")
-    named = first = bench.expect("a request", is_request)
-    assert first.flags & WANT_ERROR
-    if not first.tlvs:  # it has the name at once if the register has taken over 50 ms
-        bench.refuse(first, 2)
-        named = bench.expect("the same with the name", lambda frame: 1 in dict(frame.tlvs))
-    assert dict(named.tlvs)[1] == b"conformance/none" and named.ids == first.ids
-    bench.refuse(named, 2)
-    bench.message_with(b"error 2")
-
-
-@scenario
-def garbage_is_ignored(bench: Bench) -> None:
-    bench.register()
-    good = Frame(MESSAGE, REQUEST, 1, ACKNOWLEDGE, ECHO, PEER, 1, 2, data=b"x").encode()
-    for datagram in (b"", b"x", good[:63], good + b"x", b"\0" + good[1:],
-                     good[:8] + struct.pack("!H", FRAGMENT) + good[10:],
-                     good[:8] + struct.pack("!H", REPORT) + good[10:],
-                     good[:8] + struct.pack("!H", PACKED) + good[10:]):
-        bench.router.sendto(datagram, bench.client)
-    request = bench.tell(b"fine", performative=REQUEST, destination=ECHO, addressing=1)
-    bench.report(bench.expect("the answer", is_answer_to(request)))
-
-
-@scenario
 def end_deregisters(bench: Bench) -> None:
     bench.register().tell(b"end")
     bench.acknowledge(bench.expect("a deregistration", lambda frame: frame.type == DEREGISTER))
@@ -353,7 +160,7 @@ def identity_is_proved_in_register_heartbeat_and_deregister(bench: Bench) -> Non
     heartbeat = bench.heartbeat(register)
     bench.acknowledge(heartbeat)
     bench.tell(b"send 0 0")
-    assert not bench.message_with(b"sent").tlvs, "the router has not asked for tags on messages"
+    assert 4 not in dict(bench.message_with(b"sent").tlvs), "the router has not asked for tags"
     bench.tell(b"end")
     check_proofs(bench.challenge(DEREGISTER))
     check_proofs(register, bench.secret)
@@ -384,7 +191,8 @@ def identity_tags_are_added_to_messages_on_their_way(bench: Bench) -> None:
         again = bench.expect("a tag", lambda frame: is_request(frame) and 4 in dict(frame.tlvs))
         assert again.ids == plain.ids
         tagged.append((again, register))
-        bench.tell(b"", performative=INFORM, conversation=plain.conversation, message=plain.message)
+        bench.tell(b"", ACKNOWLEDGE, performative=INFORM, conversation=plain.conversation,
+                   message=plain.message)
         bench.refuse(bench.message_with(b"answer 0"), 7)
         bench.refuse(bench.heartbeat(register), 7)
         register = bench.admit()
@@ -404,7 +212,7 @@ def identity_conflicts_get_a_heartbeat_at_once_but_not_each(bench: Bench) -> Non
     register = bench.admit()
     last = bench.heartbeat(register)  # without an answer, the client would only repeat it
     for _ in range(50):
-        bench.refuse(last._replace(conversation=0, message=0), 14, "claimed by 192.0.2.7")
+        bench.refuse(last._replace(conversation=0, message=0), CONFLICT, "claimed by 192.0.2.7")
     bench.tell(b"send 0 0")
     heartbeats = [bench.heartbeat(last)]
     bench.quiet = True
