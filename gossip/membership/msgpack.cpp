@@ -1,39 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "gossip/membership/msgpack.h"
 
+#include <array>
 #include <bit>
 
-namespace posthaste::gossip::membership {
-
-namespace {
-
-constexpr std::uint8_t kNil = 0xc0;
-constexpr std::uint8_t kUnusedHead = 0xc1;
-constexpr std::uint8_t kFalse = 0xc2;
-constexpr std::uint8_t kTrue = 0xc3;
-constexpr std::uint8_t kReal64 = 0xcb;
-constexpr std::uint8_t kUnsigned8 = 0xcc;
-constexpr std::uint8_t kSigned8 = 0xd0;
-constexpr std::uint8_t kSigned64 = 0xd3;
-
-// Bytes after the first one, for values of fixed length; otherwise nullopt.
-std::optional<std::size_t> fixed_length(std::uint8_t head) {
-    if (head < 0x80 || head >= 0xe0 || (head >= kNil && head <= kTrue && head != kUnusedHead)) {
-        return 0;
-    }
-    if (head >= kUnsigned8 && head <= kSigned64) {
-        return std::size_t{1} << (head & 3U);
-    }
-    if (head == 0xca || head == kReal64) {
-        return head == kReal64 ? 8 : 4;
-    }
-    if (head >= 0xd4 && head <= 0xd8) {  // extensions: type, then 1 .. 16 bytes
-        return 1 + (std::size_t{1} << (head - 0xd4));
-    }
-    return std::nullopt;
+extern "C" {
+#include <mpack.h>
 }
+#undef bool  // mpack.h defines it for C89
 
-}  // namespace
+namespace posthaste::gossip::membership {
 
 void PackReader::fail(Refusal why) noexcept {
     if (good()) {
@@ -53,201 +29,119 @@ std::span<const std::uint8_t> PackReader::raw(std::uint64_t length) noexcept {
     return taken;
 }
 
-std::uint64_t PackReader::big_endian(std::size_t octets) noexcept {
-    std::uint64_t value = 0;
-    for (const std::uint8_t octet : raw(octets)) {
-        value = value << 8 | octet;
+mpack_token_t PackReader::token() noexcept {
+    mpack_tokbuf_t state{};
+    mpack_token_t token{};
+    const auto* at = reinterpret_cast<const char*>(bytes_.data());
+    std::size_t left = bytes_.size();
+    const int status = left == 0 ? MPACK_EOF : mpack_read(&state, &at, &left, &token);
+    if (status != MPACK_OK) {
+        fail(status == MPACK_EOF ? Refusal::truncated : Refusal::malformed);
+        return {.type = MPACK_TOKEN_NIL, .length = 0, .data = {}};
     }
-    return value;
+    bytes_ = bytes_.last(left);
+    // Text and bytes are one type here.
+    token.type = token.type == MPACK_TOKEN_BIN ? MPACK_TOKEN_STR : token.type;
+    return token;
 }
 
-// Returns nil at the end of the input, which every caller treats as an empty value.
-std::uint8_t PackReader::octet() noexcept {
-    const auto head = raw(1);
-    return head.empty() ? kNil : head[0];
-}
-
-std::optional<std::uint64_t> PackReader::text_length(std::uint8_t head) noexcept {
-    if (head >= 0xa0 && head <= 0xbf) {
-        return head & 0x1fU;
+mpack_token_t PackReader::token_of(unsigned type) noexcept {
+    const mpack_token_t read = token();
+    if (read.type != type && read.type != MPACK_TOKEN_NIL) {
+        fail(Refusal::malformed);
     }
-    switch (head) {
-        case 0xd9:
-        case 0xc4:
-            return big_endian(1);
-        case 0xda:
-        case 0xc5:
-            return big_endian(2);
-        case 0xdb:
-        case 0xc6:
-            return big_endian(4);
-        default:
-            return std::nullopt;
-    }
-}
-
-// Number of values in an array or map.
-std::optional<std::uint64_t> PackReader::items_within(std::uint8_t head) noexcept {
-    if (head >= 0x80 && head <= 0x8f) {
-        return 2 * (head & 0xfU);
-    }
-    if (head >= 0x90 && head <= 0x9f) {
-        return head & 0xfU;
-    }
-    switch (head) {
-        case 0xdc:
-            return big_endian(2);
-        case 0xdd:
-            return big_endian(4);
-        case 0xde:
-            return 2 * big_endian(2);
-        case 0xdf:
-            return 2 * big_endian(4);
-        default:
-            return std::nullopt;
-    }
+    return read.type == type ? read : mpack_token_t{};
 }
 
 std::uint32_t PackReader::map() noexcept {
-    const std::uint8_t head = octet();
-    const bool is_map = (head >= 0x80 && head <= 0x8f) || head == 0xde || head == 0xdf;
-    if (!is_map) {
-        if (head != kNil) {
-            fail(Refusal::malformed);
-        }
-        return 0;
-    }
-    return static_cast<std::uint32_t>(items_within(head).value_or(0) / 2);
+    return token_of(MPACK_TOKEN_MAP).length;
 }
 
 std::uint32_t PackReader::array() noexcept {
-    const std::uint8_t head = octet();
-    const bool is_array = (head >= 0x90 && head <= 0x9f) || head == 0xdc || head == 0xdd;
-    if (!is_array) {
-        if (head != kNil) {
-            fail(Refusal::malformed);
-        }
-        return 0;
-    }
-    return static_cast<std::uint32_t>(items_within(head).value_or(0));
+    return token_of(MPACK_TOKEN_ARRAY).length;
 }
 
 std::string_view PackReader::text() noexcept {
-    const std::uint8_t head = octet();
-    if (head == kNil) {
-        return {};
-    }
-    const auto length = text_length(head);
-    if (!length.has_value()) {
-        fail(Refusal::malformed);
-        return {};
-    }
-    if (*length > text_max_) {
+    const std::uint32_t length = token_of(MPACK_TOKEN_STR).length;
+    if (length > text_max_) {
         fail(Refusal::oversize);
-        return {};
     }
-    const auto taken = raw(*length);
+    const auto taken = raw(length);
     return {reinterpret_cast<const char*>(taken.data()), taken.size()};
 }
 
 std::uint64_t PackReader::number() noexcept {
-    const std::uint8_t head = octet();
-    if (head < 0x80) {
-        return head;
-    }
-    if (head == kNil) {
-        return 0;
-    }
-    if (head < kUnsigned8 || head > kSigned64) {
-        fail(Refusal::malformed);
-        return 0;
-    }
-    const std::size_t octets = std::size_t{1} << (head & 3U);
-    const std::uint64_t value = big_endian(octets);
-    if (head >= kSigned8 && (value >> (8 * octets - 1) & 1U) != 0) {
-        fail(Refusal::malformed);
-        return 0;
-    }
-    return value;
+    return mpack_unpack_uint(token_of(MPACK_TOKEN_UINT));
 }
 
 bool PackReader::flag() noexcept {
-    const std::uint8_t head = octet();
-    if (head != kTrue && head != kFalse && head != kNil) {
-        fail(Refusal::malformed);
-    }
-    return head == kTrue;
+    return mpack_unpack_boolean(token_of(MPACK_TOKEN_BOOLEAN)) != 0;
 }
 
 bool PackReader::nil() noexcept {
-    if (bytes_.empty() || bytes_[0] != kNil) {
-        return false;
-    }
-    bytes_ = bytes_.subspan(1);
-    return true;
+    constexpr std::uint8_t kNil = 0xc0;
+    return !bytes_.empty() && bytes_[0] == kNil && token().type == MPACK_TOKEN_NIL;
 }
 
 void PackReader::skip() noexcept {
     // Every value has at least one byte, so the loop ends with the input.
     for (std::uint64_t values = 1; values > 0 && good(); --values) {
-        const std::uint8_t head = octet();
-        if (const auto fixed = fixed_length(head)) {
-            static_cast<void>(raw(*fixed));
-        } else if (const auto length = text_length(head)) {
-            static_cast<void>(raw(*length));
-        } else if (const auto within = items_within(head)) {
-            values += *within;
-        } else if (head >= 0xc7 && head <= 0xc9) {  // extensions with a length, then the type
-            static_cast<void>(raw(1 + big_endian(std::size_t{1} << (head - 0xc7))));
-        } else {
-            fail(Refusal::malformed);
+        const mpack_token_t read = token();
+        if (read.type == MPACK_TOKEN_STR || read.type == MPACK_TOKEN_EXT) {
+            static_cast<void>(raw(read.length));
+        } else if (read.type == MPACK_TOKEN_ARRAY || read.type == MPACK_TOKEN_MAP) {
+            values += std::uint64_t{read.length} * (read.type == MPACK_TOKEN_MAP ? 2 : 1);
         }
     }
 }
 
-void PackWriter::big_endian(std::uint64_t value, int octets) {
-    for (int shift = 8 * (octets - 1); shift >= 0; shift -= 8) {
-        octet(static_cast<std::uint8_t>(value >> shift));
-    }
-}
-
-void PackWriter::head(std::uint32_t count,
-                      std::uint8_t base,
-                      std::uint32_t small,
-                      std::uint8_t wide) {
-    if (count < small) {
-        octet(static_cast<std::uint8_t>(base | count));
-    } else if (count <= 0xffff) {
-        octet(wide);
-        big_endian(count, 2);
-    } else {
-        octet(static_cast<std::uint8_t>(wide + 1));
-        big_endian(count, 4);
-    }
+void PackWriter::write(const mpack_token_t& token) {
+    mpack_tokbuf_t state{};
+    std::array<char, MPACK_MAX_TOKEN_LEN> buffer;
+    char* end = buffer.data();
+    std::size_t room = buffer.size();
+    mpack_write(&state, &end, &room, &token);
+    raw({buffer.data(), end});
 }
 
 void PackWriter::raw(std::string_view raw) {
     bytes_.insert(bytes_.end(), raw.begin(), raw.end());
 }
 
+void PackWriter::map(std::uint32_t pairs) {
+    write(mpack_pack_map(pairs));
+}
+
+void PackWriter::array(std::uint32_t items) {
+    write(mpack_pack_array(items));
+}
+
 void PackWriter::text(std::string_view text) {
-    head(static_cast<std::uint32_t>(text.size()), 0xa0, 32, 0xda);
+    if (text.size() >= 32 && text.size() <= 0xff) {
+        // libmpack would write str8, which the old format lacks. This is raw16.
+        bytes_.insert(bytes_.end(), {0xda, 0, static_cast<std::uint8_t>(text.size())});
+    } else {
+        write(mpack_pack_str(static_cast<std::uint32_t>(text.size())));
+    }
     raw(text);
 }
 
 void PackWriter::number(std::uint64_t number) {
-    if (number < 0x80) {
-        octet(static_cast<std::uint8_t>(number));
-        return;
-    }
-    const int width = number <= 0xff ? 0 : number <= 0xffff ? 1 : number <= 0xffff'ffff ? 2 : 3;
-    octet(static_cast<std::uint8_t>(kUnsigned8 + width));
-    big_endian(number, 1 << width);
+    write(mpack_pack_uint(number));
 }
 
+// Always float64, as Serf writes it; mpack_pack_float() would choose float32 where it suffices.
 void PackWriter::real(double number) {
-    octet(kReal64);
-    big_endian(std::bit_cast<std::uint64_t>(number), 8);
+    const auto bits = std::bit_cast<std::uint64_t>(number);
+    write({.type = MPACK_TOKEN_FLOAT, .length = sizeof bits, .data = mpack_pack_uint(bits).data});
+}
+
+void PackWriter::flag(bool flag) {
+    write(mpack_pack_boolean(flag));
+}
+
+void PackWriter::nil() {
+    write(mpack_pack_nil());
 }
 
 }  // namespace posthaste::gossip::membership

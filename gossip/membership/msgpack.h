@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// PackReader and PackWriter: the msgpack that memberlist and Serf use.
+// PackReader and PackWriter: the msgpack that memberlist and Serf use, with libmpack.
 //
 // PackWriter uses the old format without separate types for text and bytes: it never writes raw8,
 // str8 or bin. PackReader accepts them. It copies nothing and does not recurse, so its memory does
@@ -16,6 +16,8 @@
 #include <vector>
 
 #include "gossip/membership/message.h"
+
+struct mpack_token_s;
 
 namespace posthaste::gossip::membership {
 
@@ -52,11 +54,11 @@ class PackReader {
     [[nodiscard]] std::size_t unread() const noexcept { return unread_; }
 
   private:
-    [[nodiscard]] std::uint8_t octet() noexcept;
-    [[nodiscard]] std::uint64_t big_endian(std::size_t octets) noexcept;
+    // Reads a scalar, or the head of a longer value. Returns nil after an error.
+    [[nodiscard]] mpack_token_s token() noexcept;
+    // Reads a token of `type`, an mpack_token_type_t. Returns zeros for nil and after an error.
+    [[nodiscard]] mpack_token_s token_of(unsigned type) noexcept;
     [[nodiscard]] std::span<const std::uint8_t> raw(std::uint64_t length) noexcept;
-    [[nodiscard]] std::optional<std::uint64_t> text_length(std::uint8_t head) noexcept;
-    [[nodiscard]] std::optional<std::uint64_t> items_within(std::uint8_t head) noexcept;
 
     std::span<const std::uint8_t> bytes_;
     std::size_t text_max_;
@@ -66,17 +68,13 @@ class PackReader {
 
 class PackWriter {
   public:
-    void map(std::uint32_t pairs) { head(pairs, 0x80, 16, 0xde); }
-
-    void array(std::uint32_t items) { head(items, 0x90, 16, 0xdc); }
-
+    void map(std::uint32_t pairs);
+    void array(std::uint32_t items);
     void text(std::string_view text);
     void number(std::uint64_t number);
     void real(double number);
-
-    void flag(bool flag) { octet(flag ? 0xc3 : 0xc2); }
-
-    void nil() { octet(0xc0); }
+    void flag(bool flag);
+    void nil();
 
     // Writes bytes unchanged, such as a message type or an encoded message.
     void octet(std::uint8_t octet) { bytes_.push_back(octet); }
@@ -91,10 +89,7 @@ class PackWriter {
     }
 
   private:
-    // Writes a length: in the first byte if below `small`, otherwise in two or four bytes after
-    // type `wide` or `wide` + 1.
-    void head(std::uint32_t count, std::uint8_t base, std::uint32_t small, std::uint8_t wide);
-    void big_endian(std::uint64_t value, int octets);
+    void write(const mpack_token_s& token);
 
     std::vector<std::uint8_t> bytes_;
 };
