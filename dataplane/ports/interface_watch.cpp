@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "dataplane/ports/interface_watch.h"
 
+#include <libmnl/libmnl.h>
 #include <linux/if_link.h>
-#include <linux/netlink.h>
 #include <linux/rtnetlink.h>
 #include <net/if.h>
 #include <poll.h>
@@ -12,7 +12,6 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <cstring>
 #include <mutex>
 #include <optional>
 #include <thread>
@@ -43,20 +42,14 @@ InterfaceState unpack(std::uint64_t packed) noexcept {
             .link = (packed >> kMtuBits & 1) != 0};
 }
 
-int open_netlink(std::uint32_t groups) noexcept {
-    const int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
-    sockaddr_nl address{};
-    address.nl_family = AF_NETLINK;
-    address.nl_groups = groups;
-    if (fd >= 0 && bind(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
-        close(fd);
-        return -1;
+// nullptr on failure.
+mnl_socket* open_netlink(unsigned groups) noexcept {
+    mnl_socket* const opened = mnl_socket_open2(NETLINK_ROUTE, SOCK_CLOEXEC);
+    if (opened != nullptr && mnl_socket_bind(opened, groups, MNL_SOCKET_AUTOPID) != 0) {
+        mnl_socket_close(opened);
+        return nullptr;
     }
-    return fd;
-}
-
-const void* data_of(const nlmsghdr& head) noexcept {
-    return reinterpret_cast<const char*>(&head) + NLMSG_HDRLEN;
+    return opened;
 }
 
 struct Found {
@@ -65,60 +58,45 @@ struct Found {
     std::uint32_t mtu = 0;
 };
 
-Found read_link(const nlmsghdr& head) noexcept {
-    const auto* const info = static_cast<const ifinfomsg*>(data_of(head));
+Found read_link(const nlmsghdr* message) noexcept {
+    const auto* const info = static_cast<const ifinfomsg*>(mnl_nlmsg_get_payload(message));
     Found found{.index = info->ifi_index, .link = (info->ifi_flags & IFF_RUNNING) != 0};
-    auto left = static_cast<int>(IFLA_PAYLOAD(&head));
-    for (const rtattr* at = IFLA_RTA(info); RTA_OK(at, left); at = RTA_NEXT(at, left)) {
-        if (at->rta_type == IFLA_MTU && RTA_PAYLOAD(at) >= sizeof found.mtu) {
-            std::memcpy(&found.mtu, RTA_DATA(at), sizeof found.mtu);
+    const auto read_mtu = [](const nlattr* attribute, void* mtu) {
+        if (mnl_attr_get_type(attribute) == IFLA_MTU) {
+            *static_cast<std::uint32_t*>(mtu) = mnl_attr_get_u32(attribute);
         }
-    }
+        return MNL_CB_OK;
+    };
+    mnl_attr_parse(message, sizeof *info, read_mtu, &found.mtu);
     return found;
 }
 
 // Queries one interface by name; nullopt if there is no usable response. Uses netlink, since an
 // ioctl would make the kernel look for a module of that name whenever the interface is missing.
-std::optional<Found> find_interface(int fd, const std::string& name) noexcept {
-    struct Request {
-        nlmsghdr head;
-        ifinfomsg info;
-        rtattr attribute;
-        std::array<char, IFNAMSIZ> name;
-    };
-
+std::optional<Found> find_interface(const mnl_socket* kernel, const std::string& name) noexcept {
     static std::uint32_t serial = 0;  // guarded by Watcher::mutex_
-    Request request{};
-    request.head.nlmsg_len = sizeof request;
-    request.head.nlmsg_type = RTM_GETLINK;
-    request.head.nlmsg_flags = NLM_F_REQUEST;
-    request.head.nlmsg_seq = ++serial;
-    request.attribute.rta_type = IFLA_IFNAME;
-    request.attribute.rta_len = RTA_LENGTH(IFNAMSIZ);
-    name.copy(request.name.data(), request.name.size() - 1);
-    if (send(fd, &request, sizeof request, 0) != static_cast<ssize_t>(sizeof request)) {
+    alignas(nlmsghdr) std::array<char, 32'768> buffer;
+    nlmsghdr* const message = mnl_nlmsg_put_header(buffer.data());
+    message->nlmsg_type = RTM_GETLINK;
+    message->nlmsg_flags = NLM_F_REQUEST;
+    message->nlmsg_seq = ++serial;
+    mnl_nlmsg_put_extra_header(message, sizeof(ifinfomsg));
+    mnl_attr_put_strz(message, IFLA_IFNAME, name.substr(0, IFNAMSIZ - 1).c_str());
+    if (kernel == nullptr || mnl_socket_sendto(kernel, message, message->nlmsg_len) < 0) {
         return std::nullopt;
     }
-    alignas(nlmsghdr) std::array<char, 32'768> answer;
-    for (;;) {
-        const ssize_t got = recv(fd, answer.data(), answer.size(), 0);
-        if (got < 0 && errno == EINTR) {
-            continue;
-        }
-        const auto* const head = reinterpret_cast<const nlmsghdr*>(answer.data());
-        if (got < 0 || !NLMSG_OK(head, static_cast<std::size_t>(got))) {
+    do {  // skips late responses to earlier calls
+        const auto got = TEMP_FAILURE_RETRY(mnl_socket_recvfrom(kernel, message, buffer.size()));
+        if (!mnl_nlmsg_ok(message, static_cast<int>(got))) {
             return std::nullopt;
         }
-        if (head->nlmsg_seq != serial) {
-            continue;  // a late response to an earlier call
-        }
-        if (head->nlmsg_type == RTM_NEWLINK) {
-            return read_link(*head);
-        }
-        const auto* const error = static_cast<const nlmsgerr*>(data_of(*head));
-        return head->nlmsg_type == NLMSG_ERROR && error->error == -ENODEV ? std::optional(Found{})
-                                                                          : std::nullopt;
+    } while (message->nlmsg_seq != serial);
+    if (message->nlmsg_type == RTM_NEWLINK) {
+        return read_link(message);
     }
+    const auto* const error = static_cast<const nlmsgerr*>(mnl_nlmsg_get_payload(message));
+    const bool is_missing = message->nlmsg_type == NLMSG_ERROR && error->error == -ENODEV;
+    return is_missing ? std::optional(Found{}) : std::nullopt;
 }
 
 // Reads the watched interfaces, on a thread that runs until the process ends.
@@ -163,13 +141,14 @@ class Watcher {
 
     [[noreturn]] void run() {
         pthread_setname_np(pthread_self(), "interfaces");
+        const int fd = reports_ == nullptr ? -1 : mnl_socket_get_fd(reports_);
         for (;;) {
-            pollfd reports{.fd = reports_, .events = POLLIN, .revents = 0};
+            pollfd reports{.fd = fd, .events = POLLIN, .revents = 0};
             poll(&reports, 1, kLookMs);
             // The notifications only wake this thread. Discard them, since they may be out of date;
             // the interfaces are queried below.
             std::array<char, 1> ignored;
-            while (recv(reports_, ignored.data(), ignored.size(), MSG_DONTWAIT | MSG_TRUNC) > 0) {
+            while (recv(fd, ignored.data(), ignored.size(), MSG_DONTWAIT | MSG_TRUNC) > 0) {
             }
             const std::scoped_lock lock(mutex_);
             std::erase_if(watched_, [](const Watched& one) { return one.packed.use_count() == 1; });
@@ -179,8 +158,8 @@ class Watcher {
         }
     }
 
-    const int reports_ = open_netlink(RTMGRP_LINK);
-    const int questions_ = open_netlink(0);
+    const mnl_socket* const reports_ = open_netlink(RTMGRP_LINK);
+    const mnl_socket* const questions_ = open_netlink(0);
     std::mutex mutex_;
     std::vector<Watched> watched_;  // under mutex_
 };

@@ -2,41 +2,46 @@
 #include "tools/ctl/doctor/kernel_addresses.h"
 
 #include <arpa/inet.h>
-#include <linux/netlink.h>
+#include <libmnl/libmnl.h>
 #include <linux/rtnetlink.h>
-#include <sys/socket.h>
 
 #include <array>
 #include <cstring>
-#include <utility>
-
-#include "controlplane/files/descriptor.h"
+#include <format>
+#include <memory>
 
 namespace posthaste::tools::doctor {
 namespace {
 
-KernelAddress address_in(const nlmsghdr* message) {
-    const auto* const head = reinterpret_cast<const ifaddrmsg*>(message + 1);
-    KernelAddress address{.interface = head->ifa_index,
-                          .words = std::vector<std::uint32_t>(head->ifa_family == AF_INET ? 1 : 4),
-                          .text = {},
-                          .is_link_local = head->ifa_scope == RT_SCOPE_LINK};
-    std::uint32_t flags = head->ifa_flags;
-    auto left = static_cast<unsigned>(IFA_PAYLOAD(message));
-    for (const rtattr* part = IFA_RTA(head); RTA_OK(part, left); part = RTA_NEXT(part, left)) {
-        const std::size_t bytes = RTA_PAYLOAD(part);
-        // On a point-to-point link, IFA_ADDRESS is the peer's address, and IFA_LOCAL is ours.
-        const bool is_own =
-            part->rta_type == IFA_LOCAL || (part->rta_type == IFA_ADDRESS && address.text.empty());
-        if (is_own && bytes == address.words.size() * sizeof(std::uint32_t)) {
-            std::memcpy(address.words.data(), RTA_DATA(part), bytes);
-            std::array<char, INET6_ADDRSTRLEN> text{};
-            inet_ntop(head->ifa_family, address.words.data(), text.data(), text.size());
-            address.text = text.data() + ("/" + std::to_string(head->ifa_prefixlen));
-        } else if (part->rta_type == IFA_FLAGS && bytes == sizeof flags) {
-            std::memcpy(&flags, RTA_DATA(part), bytes);
-        }
+using AddressAttributes = std::array<const nlattr*, IFA_FLAGS + 1>;  // by type; nullptr if absent
+
+int note_address_attribute(const nlattr* attribute, void* attributes) {
+    if (const std::uint16_t type = mnl_attr_get_type(attribute); type <= IFA_FLAGS) {
+        (*static_cast<AddressAttributes*>(attributes))[type] = attribute;
     }
+    return MNL_CB_OK;
+}
+
+int add_kernel_address(const nlmsghdr* message, void* addresses) {
+    const auto* const head = static_cast<const ifaddrmsg*>(mnl_nlmsg_get_payload(message));
+    AddressAttributes parts{};
+    mnl_attr_parse(message, sizeof *head, note_address_attribute, &parts);
+    // On a point-to-point link, IFA_ADDRESS is the peer's address, and IFA_LOCAL is ours.
+    const nlattr* const own = parts[IFA_LOCAL] != nullptr ? parts[IFA_LOCAL] : parts[IFA_ADDRESS];
+    std::vector<std::uint32_t> words(head->ifa_family == AF_INET ? 1 : 4);
+    if (own == nullptr || mnl_attr_get_payload_len(own) != words.size() * sizeof words[0]) {
+        return MNL_CB_OK;
+    }
+    std::memcpy(words.data(), mnl_attr_get_payload(own), mnl_attr_get_payload_len(own));
+    std::array<char, INET6_ADDRSTRLEN> text{};
+    inet_ntop(head->ifa_family, words.data(), text.data(), text.size());
+    KernelAddress& address = static_cast<std::vector<KernelAddress>*>(addresses)->emplace_back(
+        head->ifa_index,
+        words,
+        std::format("{}/{}", text.data(), head->ifa_prefixlen),
+        head->ifa_scope == RT_SCOPE_LINK);
+    const std::uint32_t flags =
+        parts[IFA_FLAGS] != nullptr ? mnl_attr_get_u32(parts[IFA_FLAGS]) : head->ifa_flags;
     // Not every network manager marks such addresses. They also differ from static ones by having
     // a lifetime, and from those of DHCPv6 by their prefix length.
     constexpr unsigned kSlaacPrefixLength = 64;
@@ -44,36 +49,29 @@ KernelAddress address_in(const nlmsghdr* message) {
         head->ifa_family == AF_INET6 &&
         ((flags & (IFA_F_MANAGETEMPADDR | IFA_F_TEMPORARY)) != 0 ||
          ((flags & IFA_F_PERMANENT) == 0 && head->ifa_prefixlen == kSlaacPrefixLength));
-    return address;
+    return MNL_CB_OK;
 }
 
 }  // namespace
 
 std::vector<KernelAddress> read_kernel_addresses() {
-    const controlplane::Descriptor kernel(
-        socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE));
-
-    struct {
-        nlmsghdr header;
-        ifaddrmsg body;
-    } request{};
-
-    request.header.nlmsg_len = sizeof request;
-    request.header.nlmsg_type = RTM_GETADDR;
-    request.header.nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
+    const std::unique_ptr<mnl_socket, int (*)(mnl_socket*)> kernel(
+        mnl_socket_open2(NETLINK_ROUTE, SOCK_CLOEXEC), mnl_socket_close);
+    alignas(nlmsghdr) std::array<char, 32'768> buffer;
+    nlmsghdr* const request = mnl_nlmsg_put_header(buffer.data());
+    request->nlmsg_type = RTM_GETADDR;
+    request->nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
+    mnl_nlmsg_put_extra_header(request, sizeof(ifaddrmsg));
     std::vector<KernelAddress> addresses;
-    alignas(nlmsghdr) std::array<char, 32'768> reply;
-    ssize_t left = send(kernel.get(), &request, sizeof request, 0);
-    while (left >= 0 && (left = recv(kernel.get(), reply.data(), reply.size(), 0)) > 0) {
-        for (auto* message = reinterpret_cast<nlmsghdr*>(reply.data()); NLMSG_OK(message, left);
-             message = NLMSG_NEXT(message, left)) {
-            if (message->nlmsg_type != RTM_NEWADDR) {
-                return addresses;
-            }
-            if (KernelAddress address = address_in(message); !address.text.empty()) {
-                addresses.push_back(std::move(address));
-            }
-        }
+    bool has_more = kernel && mnl_socket_sendto(kernel.get(), request, request->nlmsg_len) > 0;
+    while (has_more) {
+        const ssize_t got = mnl_socket_recvfrom(kernel.get(), buffer.data(), buffer.size());
+        has_more = got > 0 && mnl_cb_run(buffer.data(),
+                                         static_cast<std::size_t>(got),
+                                         0,
+                                         0,
+                                         add_kernel_address,
+                                         &addresses) == MNL_CB_OK;
     }
     return addresses;
 }
