@@ -45,11 +45,7 @@ void sync_folder(const std::string& path) {
 std::expected<std::vector<std::string>, std::string> parse_keyring(std::string_view text,
                                                                    const std::string& path) {
     std::vector<std::string> keys;
-    const auto saved = saved_text(text);
-    if (!saved) {
-        return std::unexpected("keyring " + path + ": " + saved.error() + ".");
-    }
-    text = *saved;
+    text = routing::without_byte_order_mark(text);
     for (std::size_t number = 1; !text.empty(); ++number) {
         std::string_view line = take_line(text);
         line = routing::strip(line.substr(0, line.find('#')));
@@ -60,6 +56,9 @@ std::expected<std::vector<std::string>, std::string> parse_keyring(std::string_v
             return std::unexpected("keyring " + path + ":" + std::to_string(number) + ": " + why);
         };
         const auto key = gossip::seal::key_of_text(line);
+        if (!key && !routing::is_printable_utf8(line)) {
+            return wrong(std::string(kNotPrintableUtf8) + ".");
+        }
         if (!key) {
             return wrong("not a key; allowed: 16, 24 or 32 bytes in standard base64.");
         }

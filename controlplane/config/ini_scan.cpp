@@ -72,7 +72,8 @@ class Scanner {
         for (const char c : raw) {
             const auto byte = static_cast<unsigned char>(c);
             if ((byte < 0x20 && c != '\t') || byte == 0x7f) {
-                fail("control character " + std::to_string(byte) + "; allowed: printable text");
+                fail("not printable UTF-8: control character " + std::to_string(byte) +
+                     "; allowed: printable text, saved as UTF-8");
                 return;
             }
         }

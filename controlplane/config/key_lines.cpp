@@ -6,7 +6,7 @@
 #include <fstream>
 #include <iterator>
 
-#include "controlplane/config/saved_text.h"
+#include "routing/base/text.h"
 
 namespace posthaste::controlplane {
 
@@ -17,7 +17,7 @@ KeyLines::KeyLines(const std::string& path) {
     }
     std::ifstream file(path, std::ios::binary);
     text_.assign(std::istreambuf_iterator<char>(file), {});
-    scan_ = scan_ini(saved_text(text_).value_or(std::string_view{}));
+    scan_ = scan_ini(routing::without_byte_order_mark(text_));
 }
 
 int KeyLines::line_of(std::string_view section, std::string_view key) const {

@@ -5,23 +5,6 @@
 
 namespace posthaste::controlplane {
 
-std::expected<std::string_view, std::string> saved_text(std::string_view bytes) {
-    constexpr std::string_view kMark = "\xef\xbb\xbf";
-    if (bytes.starts_with(kMark)) {
-        return bytes.substr(kMark.size());
-    }
-    // In UTF-16 and UTF-32, one of the first two bytes of ASCII text is zero.
-    const bool wide = bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff") ||
-                      (bytes.size() > 1 && (bytes[0] == 0) != (bytes[1] == 0)) ||
-                      bytes.starts_with(std::string_view("\0\0", 2));
-    if (wide) {
-        return std::unexpected(
-            std::string("the file is saved as UTF-16 or UTF-32; allowed: UTF-8. Save it again with "
-                        "this encoding"));
-    }
-    return bytes;
-}
-
 std::string_view take_line(std::string_view& text) {
     const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
     text.remove_prefix(line.size());

@@ -2,14 +2,14 @@
 // The text of files that people write, as their editors save it.
 #pragma once
 
-#include <expected>
 #include <string>
 #include <string_view>
 
 namespace posthaste::controlplane {
 
-// The text without the byte order mark of UTF-8. The error says that the file is UTF-16 or UTF-32.
-[[nodiscard]] std::expected<std::string_view, std::string> saved_text(std::string_view bytes);
+// The error for a line that routing::is_printable_utf8() refuses.
+inline constexpr std::string_view kNotPrintableUtf8 =
+    "not printable UTF-8; allowed: a file saved as UTF-8, without control characters";
 
 // Removes the first line from the text, and returns it without its end: LF, CR LF or CR.
 [[nodiscard]] std::string_view take_line(std::string_view& text);

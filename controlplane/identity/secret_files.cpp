@@ -4,6 +4,7 @@
 #include <sys/prctl.h>
 
 #include <algorithm>
+#include <format>
 #include <fstream>
 #include <map>
 
@@ -31,16 +32,15 @@ void keep_memory_out_of_core_dumps() {
 }  // namespace
 
 std::expected<std::vector<std::string>, std::string> parse_secrets(std::string_view text) {
-    const auto saved = saved_text(text);
-    if (!saved) {
-        return std::unexpected(saved.error());
-    }
     std::vector<std::string> secrets;
-    text = *saved;
+    text = routing::without_byte_order_mark(text);
     for (std::size_t number = 1; !text.empty(); ++number) {
         const std::string_view line = routing::strip(take_line(text));
         if (line.empty() || line.starts_with('#')) {
             continue;
+        }
+        if (!routing::is_printable_utf8(line)) {
+            return std::unexpected(std::format("line {} is {}", number, kNotPrintableUtf8));
         }
         if (line.size() < kSecretBytesMin || line.size() > kSecretBytesMax ||
             std::ranges::any_of(line, [](char c) { return c <= ' ' || c > '~'; })) {

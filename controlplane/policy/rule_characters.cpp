@@ -2,8 +2,7 @@
 #include "controlplane/policy/rule_characters.h"
 
 #include <algorithm>
-#include <array>
-#include <cstdio>
+#include <format>
 
 namespace posthaste::controlplane {
 
@@ -103,15 +102,6 @@ bool is_part_of_spelling(const RuleElements& rule, std::size_t at) {
            (point == 0xfe0f && is_pictograph(before));
 }
 
-// UTF-8 that was read as Latin-1 or Windows-1252 and saved again.
-bool is_encoded_twice(const RuleElements& rule, std::size_t at) {
-    const std::uint32_t point = rule[at].point;
-    const std::uint32_t after = rule[at + 1].point;
-    const bool is_lead = point == 0xc2 || point == 0xc3 || point == 0xd0 || point == 0xd1;
-    return (is_lead && (CodePointRange{0xa0, 0xbf}.has(after) || after == 0x178)) ||
-           (point == 0xe2 && after == 0x20ac) || (point == 0xef && after == 0xbb);
-}
-
 // The index of the bracket that closes the class.
 std::size_t end_of_class(const RuleElements& rule, std::size_t member) {
     while (rule[member].is_in_class) {
@@ -147,7 +137,7 @@ MaybeCharacterProblem hidden_character(const RuleElements& rule, std::size_t at)
     if (std::ranges::any_of(kInvisibleCharacters, has_point) && !is_part_of_spelling(rule, at)) {
         return {{"is an invisible character that a message must contain too", "delete it"}};
     }
-    if (point == 0xfffd || kPrivateUse.has(point) || is_encoded_twice(rule, at)) {
+    if (point == 0xfffd || kPrivateUse.has(point)) {
         return {{"is left from a wrong conversion between encodings", "retype the text"}};
     }
     if (kCombiningAccents.has(point) && rule[at - 1].kind == RuleElementKind::bare) {
@@ -224,26 +214,20 @@ MaybeCharacterProblem character_problem(const RuleElements& rule, std::size_t at
     return rule.expression().flags.utf8 ? std::nullopt : character_as_bytes(rule, at);
 }
 
-std::string printed_number(const char* format, std::uint32_t number) {
-    std::array<char, 16> text{};
-    std::snprintf(text.data(), text.size(), format, number);
-    return text.data();
-}
-
 }  // namespace
 
 std::string code_point_name(std::uint32_t point) {
-    return printed_number("U+%04X", point);
+    return std::format("U+{:04X}", point);
 }
 
 std::string hex_escape_of(const RuleElement& element, bool is_utf8) {
     std::string escape;
     if (is_utf8 && element.point >= 0x80) {
-        escape = printed_number("\\x{%x}", element.point);
+        escape = std::format("\\x{{{:x}}}", element.point);
     } else {
         const bool has_backslash = element.kind == RuleElementKind::escaped;
         for (const char byte : element.text.substr(has_backslash ? 1 : 0)) {
-            escape += printed_number("\\x%02x", static_cast<unsigned char>(byte));
+            escape += std::format("\\x{:02x}", static_cast<unsigned char>(byte));
         }
     }
     return element.kind == RuleElementKind::quoted ? "\\E" + escape + "\\Q" : escape;

@@ -109,26 +109,6 @@ std::vector<RuleWarning> RuleWarnings::list() const {
     return all;
 }
 
-std::string why_rule_is_unprintable(std::string_view line) {
-    std::size_t at = 0;
-    routing::Character character = rule_character_at(line, at);
-    while (character.bytes > 0 && !routing::is_control(character.point) &&
-           at + character.bytes < line.size()) {
-        at += character.bytes;
-        character = rule_character_at(line, at);
-    }
-    const std::string place = place_in_rule(line, at);
-    if (character.bytes == 0 || character.point == 0) {
-        return place + " is in another encoding, such as Windows-1252 or UTF-16; save the whole " +
-               "file as UTF-8";
-    }
-    if (character.point == '\t') {
-        return place + " is a tab; write \\t to match one, and put a comment on a line of its own";
-    }
-    return place + " is the control character " + code_point_name(character.point) +
-           "; delete it, or write it as an escape";
-}
-
 std::string rule_warning_lines(const std::vector<RuleWarning>& warnings) {
     std::string lines;
     for (const RuleWarning& warning : warnings) {

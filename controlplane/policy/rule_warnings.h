@@ -44,9 +44,6 @@ class RuleWarnings {
 // bounds the time for each.
 [[nodiscard]] MaybeRuleMistake find_rule_mistake(const routing::Expression& expression);
 
-// The cause and the fix for a line that is not printable UTF-8.
-[[nodiscard]] std::string why_rule_is_unprintable(std::string_view line);
-
 // FILE:LINE: warning: TEXT, one per line.
 [[nodiscard]] std::string rule_warning_lines(const std::vector<RuleWarning>& warnings);
 

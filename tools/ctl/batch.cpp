@@ -5,7 +5,9 @@
 #include <string>
 #include <utility>
 
+#include "routing/base/text.h"
 #include "tools/ctl/command.h"
+#include "tools/ctl/text.h"
 #include "tools/ctl/words.h"
 
 namespace posthaste::tools {
@@ -37,11 +39,12 @@ class BatchLines {
 };
 
 std::expected<std::vector<std::string>, std::string> words_of_batch_line(std::string_view line) {
-    constexpr std::string_view kMark = "\xef\xbb\xbf";
-    if (line.starts_with("\xff\xfe") || line.starts_with("\xfe\xff")) {
-        return std::unexpected(std::string("the commands are saved as UTF-16; allowed: UTF-8"));
+    auto words = split_words(routing::without_byte_order_mark(line));
+    // Only the command's name is checked: an argument may be a file name in any encoding.
+    if (words && !words->empty() && printable(words->front()) != words->front()) {
+        return std::unexpected("the line is not printable UTF-8; save the commands as UTF-8");
     }
-    return split_words(line.starts_with(kMark) ? line.substr(kMark.size()) : line);
+    return words;
 }
 
 }  // namespace

@@ -323,6 +323,14 @@ TEST_F(posthastectl, a_batch_may_have_a_byte_order_mark_and_any_line_ends) {
     EXPECT_NE(stopped.err.find("stopped at line 4"), std::string::npos) << stopped.err;
 }
 
+TEST_F(posthastectl, a_batch_in_utf_16_is_refused_with_the_line_and_the_cause) {
+    const Server server(path);
+    const Finished stopped = run({}, std::string("\xff\xfe#\0\n\0", 6));
+    EXPECT_EQ(stopped.status, 2);
+    EXPECT_NE(stopped.err.find("not printable UTF-8"), std::string::npos) << stopped.err;
+    EXPECT_NE(stopped.err.find("stopped at line 1"), std::string::npos) << stopped.err;
+}
+
 TEST_F(posthastectl, help_is_of_the_client_or_of_the_routers_commands) {
     const Server server(path);
     const Finished client = run({"--help"});

@@ -21,6 +21,7 @@
 #include "controlplane/config/saved_text.h"
 #include "controlplane/files/descriptor.h"
 #include "controlplane/process/file_locks.h"
+#include "routing/base/text.h"
 #include "tools/ctl/doctor/system_text.h"
 #include "tools/ctl/router_program.h"
 
@@ -211,11 +212,8 @@ bool Needs::has_only_sockets() const {
 }
 
 std::expected<Needs, std::string> parse_needs(std::string_view text, const std::string& path) {
-    const auto saved = controlplane::saved_text(text);
-    if (!saved) {
-        return std::unexpected(path + ": " + saved.error());
-    }
-    const controlplane::IniScan scan = controlplane::scan_ini(*saved);
+    const controlplane::IniScan scan =
+        controlplane::scan_ini(routing::without_byte_order_mark(text));
     ValueReader reader(scan, path);
     if (!reader.errors().empty()) {
         return std::unexpected(join(reader.errors(), "\n"));
@@ -252,7 +250,7 @@ std::expected<Needs, std::string> parse_needs(std::string_view text, const std::
 void read_plan(std::string_view json, Needs& needs) {
     const auto plan = nlohmann::json::parse(json, nullptr, false);
     if (!plan.is_object()) {
-        return;  // cores are missing, which the checks find, or posthaste is of an earlier release
+        return;  // cores are missing, which the checks find
     }
     for (const auto& share : plan.value("nodes", nlohmann::json::array())) {
         needs.nodes.push_back(

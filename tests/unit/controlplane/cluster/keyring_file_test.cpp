@@ -53,6 +53,9 @@ TEST(keyring_file, lines_may_end_with_cr_alone) {
 TEST(keyring_file, what_is_wrong_is_named_with_its_line_and_what_is_allowed) {
     EXPECT_EQ(parse_keyring(text_of_keys({kOne}) + "AAAA\n", "/k").error(),
               "keyring /k:2: not a key; allowed: 16, 24 or 32 bytes in standard base64.");
+    EXPECT_EQ(parse_keyring(std::string("\xff\xfe#\0", 4), "/k").error(),
+              "keyring /k:1: not printable UTF-8; allowed: a file saved as UTF-8, without control "
+              "characters.");
     EXPECT_EQ(parse_keyring(text_of_keys({kOne, kOne}), "/k").error(),
               "keyring /k:2: duplicate key; allowed: each key once.");
     EXPECT_EQ(parse_keyring("# none\n", "/k").error(),

@@ -96,10 +96,10 @@ TEST(rules_file, takes_no_bytes_that_cannot_be_shown) {
     const auto rules = rules_of("fine\n\xff\na\tb\ntoo fine\n", errors);
     EXPECT_EQ(rules.size(), 2U);
     EXPECT_EQ(errors.text(),
-              "a.rules:2: [policy p] not printable UTF-8: character 1 is in another encoding, such "
-              "as Windows-1252 or UTF-16; save the whole file as UTF-8\n"
-              "a.rules:3: [policy p] not printable UTF-8: character 2 is a tab; write \\t to match "
-              "one, and put a comment on a line of its own\n");
+              "a.rules:2: [policy p] not printable UTF-8; allowed: a file saved as UTF-8, without "
+              "control characters (write a tab as \\t)\n"
+              "a.rules:3: [policy p] not printable UTF-8; allowed: a file saved as UTF-8, without "
+              "control characters (write a tab as \\t)\n");
 }
 
 TEST(policy_errors, are_bounded_and_the_rest_counted) {

@@ -100,3 +100,10 @@ TEST(text, the_utf8_prefix_is_that_of_one_character_after_the_other) {
         ASSERT_EQ(utf8_prefix(bytes), valid) << "round " << round;
     }
 }
+
+TEST(text, only_one_whole_leading_byte_order_mark_is_skipped) {
+    using posthaste::routing::without_byte_order_mark;
+    EXPECT_EQ(without_byte_order_mark("\ufeff\ufeffx"), "\ufeffx");
+    EXPECT_EQ(without_byte_order_mark("x\ufeff"), "x\ufeff");
+    EXPECT_EQ(without_byte_order_mark("\xef\xbb"), "\xef\xbb");
+}
