@@ -353,7 +353,7 @@ std::string place_here(const Config& config, Machine machine, MemoryPlan& plan) 
     return warnings;
 }
 
-std::string joined(const std::vector<std::string>& lines) {
+std::string as_lines(const std::vector<std::string>& lines) {
     std::string text;
     for (const std::string& line : lines) {
         text += line + '\n';
@@ -393,7 +393,7 @@ Answer check_file(const Options& options) {
                             : runs            ? Machine::running
                                               : Machine::free;
     std::string warnings = open_port_warning(*config);
-    std::string errors = joined(find_start_problems(*config, machine));
+    std::string errors = as_lines(find_start_problems(*config, machine));
     if (const auto whole = options.elsewhere ? config : with_secrets(*config); !whole) {
         errors += whole.error().text;
     }

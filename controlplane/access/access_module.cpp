@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "controlplane/access/access_text.h"
+#include "controlplane/config/joined.h"
 #include "controlplane/config/tenant_rules.h"
 #include "routing/capability/capability_name.h"
 #include "routing/lookup/key_hash.h"
@@ -79,13 +80,9 @@ void check_reply_permissions(const Json& snapshot, HealthFindings& found) {
 Json access_row(TenantIndex tenant, const AccessRules& rules, const routing::AccessCounts& counts) {
     const routing::AccessRule* const rule = rules.rule_of(tenant);
     const bool guarded = rule != nullptr && rules.is_guarded(tenant);
-    std::string accepted;
-    for (std::size_t i = 0; guarded && i < rule->accept_from.size(); ++i) {
-        accepted += (i == 0 ? "" : ", ") + rule->accept_from[i];
-    }
     const routing::AccessCounts::Totals totals = counts.of(tenant);
     return {{"tenant", tenant_text(rules, tenant)},
-            {"accept_from", guarded ? Json(accepted) : Json()},
+            {"accept_from", guarded ? Json(joined(rule->accept_from)) : Json()},
             {"enforce", guarded ? Json(rule->enforce) : Json()},
             {"rule", guarded ? Json(rule->place) : Json()},
             {"refused_to", totals.refused_to},

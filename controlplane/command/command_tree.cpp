@@ -5,6 +5,7 @@
 #include <cctype>
 #include <optional>
 
+#include "controlplane/config/joined.h"
 #include "controlplane/config/near_word.h"
 
 namespace posthaste::controlplane {
@@ -21,20 +22,15 @@ std::string cite(std::string_view text) {
     return '\'' + std::string(text) + '\'';
 }
 
-std::string joined(std::span<const std::string_view> words) {
-    std::string line;
-    for (const std::string_view word : words) {
-        line += line.empty() ? "" : ", ";
-        line += word;
-    }
-    return line.empty() ? "none" : line;
+std::string words_or_none(std::span<const std::string_view> words) {
+    return words.empty() ? "none" : joined(words);
 }
 
 // "; did you mean 'show'?; allowed: agent, help, ..."
 std::string hint(std::string_view word, std::span<const std::string_view> known) {
     const std::string_view near = near_word(word, known);
     return (near.empty() ? std::string() : "; did you mean " + cite(near) + "?") +
-           "; allowed: " + joined(known);
+           "; allowed: " + words_or_none(known);
 }
 
 std::vector<std::string_view> split_path(std::string_view path) {
@@ -73,7 +69,8 @@ OperationError explain_no_command(Commands commands, std::span<const std::string
         const std::vector<std::string_view> next = next_words(commands, words, depth);
         if (depth == words.size()) {
             const std::string subject = depth == 0 ? "an empty command" : cite(so_far);
-            return {std::string(code::usage), subject + " needs one of: " + joined(next), {}};
+            return {
+                std::string(code::usage), subject + " needs one of: " + words_or_none(next), {}};
         }
         if (std::ranges::find(next, words[depth]) == next.end()) {
             const std::string place = depth == 0 ? std::string() : " after " + cite(so_far);

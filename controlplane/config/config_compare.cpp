@@ -5,6 +5,8 @@
 
 #include "controlplane/config/config_table.h"
 
+#include "controlplane/config/joined.h"
+
 namespace posthaste::controlplane {
 
 namespace {
@@ -87,11 +89,7 @@ void compare_named(SectionKind kind,
 }
 
 std::string names_of(const std::vector<PortConfig>& ports) {
-    std::string names;
-    for (const PortConfig& port : ports) {
-        names += (names.empty() ? "" : ", ") + port.name;
-    }
-    return names;
+    return joined(ports, ", ", &PortConfig::name);
 }
 
 // A port's place in the file is its index everywhere, so the list cannot change while the router

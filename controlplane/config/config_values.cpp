@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "controlplane/config/endpoint_text.h"
+#include "controlplane/config/joined.h"
 #include "controlplane/config/member_list.h"
 #include "controlplane/config/own_address.h"
 #include "controlplane/config/port_addresses.h"
@@ -54,15 +55,6 @@ std::vector<std::string_view> items_of(std::string_view text) {
         start = end + 1;
     }
     return items;
-}
-
-template <typename T, typename Text>
-std::string join(const std::vector<T>& items, Text text) {
-    std::string result;
-    for (const T& item : items) {
-        result += (result.empty() ? "" : ", ") + text(item);
-    }
-    return result;
 }
 
 // dddd:bb:dd.f or bb:dd.f in hex.
@@ -402,15 +394,15 @@ std::string write_value(const std::optional<IpAddress>& value) {
 }
 
 std::string write_value(const std::vector<Prefix>& value) {
-    return join(value, address_text);
+    return joined(value, ", ", address_text);
 }
 
 std::string write_value(const std::vector<unsigned>& value) {
-    return join(value, [](unsigned number) { return std::to_string(number); });
+    return joined(value, ", ", [](unsigned number) { return std::to_string(number); });
 }
 
 std::string write_value(const std::vector<std::string>& value) {
-    return join(value, [](const std::string& text) { return text; });
+    return joined(value);
 }
 
 }  // namespace posthaste::controlplane

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <format>
 
 namespace posthaste::controlplane {
 
@@ -97,27 +98,20 @@ std::optional<EndpointText> host_endpoint_from_text(std::string_view text) noexc
 }
 
 std::string text_of(const routing::IpAddress& address, std::uint16_t port) {
-    const std::string host = address.to_text();
-    return (address.family == routing::Family::ipv6 ? "[" + host + "]" : host) + ":" +
-           std::to_string(port);
+    return address.family == routing::Family::ipv6 ? std::format("[{}]:{}", address.to_text(), port)
+                                                   : std::format("{}:{}", address.to_text(), port);
 }
 
 std::string hex_text(std::uint64_t number) {
-    static constexpr std::string_view kDigits = "0123456789abcdef";
-    std::string text(16, '0');
-    for (std::size_t i = text.size(); i-- > 0; number >>= 4) {
-        text[i] = kDigits[number & 0xf];
-    }
-    return text;
+    return std::format("{:016x}", number);
 }
 
+// std::format is too slow here: backups and captures convert megabytes on the control thread.
 std::string hex_of_bytes(std::span<const std::uint8_t> bytes) {
-    constexpr const char* kNibbles = "0123456789abcdef";
     std::string text(2 * bytes.size(), '0');
     char* at = text.data();
     for (const std::uint8_t byte : bytes) {
-        *at++ = kNibbles[byte >> 4];
-        *at++ = kNibbles[byte & 0x0f];
+        at = std::to_chars(at + (byte < 0x10 ? 1 : 0), at + 2, byte, 16).ptr;
     }
     return text;
 }

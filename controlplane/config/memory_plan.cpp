@@ -3,7 +3,7 @@
 
 #include <algorithm>
 #include <bit>
-#include <iomanip>
+#include <format>
 #include <sstream>
 
 #include "controlplane/config/config.h"
@@ -360,13 +360,19 @@ std::uint32_t MemoryPlan::total_mb() const noexcept {
 }
 
 std::string MemoryPlan::to_text() const {
-    std::ostringstream text;
-    text << total_mb() << " MB (frame pool " << megabytes(frame_pool) << " MB with " << frame_mbufs
-         << " mbufs for an MTU of " << mtu << ", control pool " << megabytes(control_pool)
-         << " MB, route table " << megabytes(fib) << " MB, its copy during a rekey "
-         << megabytes(rekey) << " MB, route caches " << megabytes(route_caches) << " MB, rings "
-         << megabytes(rings) << " MB, reserve " << megabytes(reserve) << " MB)";
-    return text.str();
+    return std::format(
+        "{} MB (frame pool {} MB with {} mbufs for an MTU of {}, control pool {} MB, route table "
+        "{} MB, its copy during a rekey {} MB, route caches {} MB, rings {} MB, reserve {} MB)",
+        total_mb(),
+        megabytes(frame_pool),
+        frame_mbufs,
+        mtu,
+        megabytes(control_pool),
+        megabytes(fib),
+        megabytes(rekey),
+        megabytes(route_caches),
+        megabytes(rings),
+        megabytes(reserve));
 }
 
 std::string summarize(const Config& config, const MemoryPlan& plan) {
@@ -381,12 +387,10 @@ std::string summarize(const Config& config, const MemoryPlan& plan) {
     const std::uint64_t frames = megabytes(pools);
     const std::uint64_t tables = megabytes(plan.fib + plan.rekey + plan.route_caches);
     const std::uint64_t heap = megabytes(plan.heap);
-    std::ostringstream text;
+    std::string text = "memory:\n";
     const auto row = [&text](const std::string& name, std::uint64_t size, const std::string& note) {
-        text << "  " << std::left << std::setw(8) << name << std::right << std::setw(8) << size
-             << " MB  " << note << '\n';
+        text += std::format("  {:8}{:8} MB  {}\n", name, size, note);
     };
-    text << "memory:\n";
     row("frames",
         frames,
         std::to_string(mbufs) + " mbufs for an MTU of " + std::to_string(plan.mtu));
@@ -397,11 +401,11 @@ std::string summarize(const Config& config, const MemoryPlan& plan) {
         dpdk + heap,
         config.eal.hugepages ? "of it " + std::to_string(dpdk) + " MB in hugepages"
                              : "without hugepages");
-    text << (has_shares ? "hugepages by NUMA node:\n" : "");
+    text += has_shares ? "hugepages by NUMA node:\n" : "";
     for (const auto& [node, share] : plan.nodes.shares) {
         row("node " + std::to_string(node), share.megabytes, share.to_text());
     }
-    return text.str();
+    return text;
 }
 
 std::expected<void, std::string> check_plan(const Config& config, const MemoryPlan& plan) {

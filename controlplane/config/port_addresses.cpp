@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "controlplane/config/joined.h"
 #include "routing/frame/port_sources.h"
 
 namespace posthaste::controlplane {
@@ -129,11 +130,7 @@ std::string address_text(const Prefix& own) {
 }
 
 std::string prefixes_text(const PortConfig& port) {
-    std::string text;
-    for (const Prefix& prefix : port.addresses) {
-        text += (text.empty() ? "" : ", ") + address_text(prefix);
-    }
-    return text;
+    return joined(port.addresses, ", ", address_text);
 }
 
 routing::Mac virtual_router_mac(std::uint8_t id, Family family) noexcept {

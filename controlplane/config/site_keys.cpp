@@ -10,6 +10,7 @@
 #include <variant>
 
 #include "controlplane/config/config_values.h"
+#include "controlplane/config/joined.h"
 #include "controlplane/config/port_addresses.h"
 
 namespace posthaste::controlplane {
@@ -156,11 +157,8 @@ std::string read_shared_addresses(const KeyRow& key, std::string_view text, Targ
 }
 
 std::string write_shared_addresses(Source source) {
-    std::string text;
-    for (const IpAddress& ip : shared_addresses_of(*std::get<const PortConfig*>(source))) {
-        text += (text.empty() ? "" : ", ") + ip.to_text();
-    }
-    return text;
+    return joined(
+        shared_addresses_of(*std::get<const PortConfig*>(source)), ", ", &IpAddress::to_text);
 }
 
 void check_site_keys(const Config& config, std::size_t index, Findings& findings) {

@@ -2,6 +2,7 @@
 #include "controlplane/ports/capture_files.h"
 
 #include <algorithm>
+#include <bit>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -61,14 +62,14 @@ class CaptureScanner {
     static constexpr std::uint32_t kEnhancedPacketBlock = 6;
 
     bool set_byte_order(std::uint32_t magic, std::uint32_t expected) {
-        is_big_endian_ = magic == __builtin_bswap32(expected);
+        is_big_endian_ = magic == std::byteswap(expected);
         return is_big_endian_ || magic == expected;
     }
 
     std::uint32_t word() {
         std::uint32_t value = 0;
         found_.is_truncated |= !file_.read(reinterpret_cast<char*>(&value), sizeof value);
-        return is_big_endian_ ? __builtin_bswap32(value) : value;
+        return is_big_endian_ ? std::byteswap(value) : value;
     }
 
     void skip(std::streamsize bytes) {
@@ -107,7 +108,7 @@ class CaptureScanner {
         };
         if (type == kSectionBlock) {
             set_byte_order(word(), kByteOrderMagic);
-            length = is_big_endian_ ? __builtin_bswap32(length) : length;
+            length = is_big_endian_ ? std::byteswap(length) : length;
             finish(4);
         } else if (type == kInterfaceBlock) {
             add_interface(is_big_endian_ ? word() >> 16 : word() & 0xffff);

@@ -19,6 +19,7 @@
 #include <sstream>
 #include <system_error>
 
+#include "controlplane/config/joined.h"
 #include "controlplane/config/memory_plan.h"
 #include "controlplane/config/port_devices.h"
 #include "controlplane/config/socket_defaults.h"
@@ -33,11 +34,7 @@ namespace posthaste::controlplane {
 namespace {
 
 std::string list_of(const std::vector<unsigned>& cpus) {
-    std::string text;
-    for (const unsigned cpu : cpus) {
-        text += (text.empty() ? "" : ",") + std::to_string(cpu);
-    }
-    return text;
+    return joined(cpus, ",", [](unsigned cpu) { return std::to_string(cpu); });
 }
 
 // What EAL says about NUMA nodes and IOVA does not concern sockets.

@@ -6,7 +6,7 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdio>
+#include <format>
 #include <fstream>
 #include <sstream>
 
@@ -38,11 +38,10 @@ bool is_locked(const std::filesystem::path& file) {
     if (::stat(file.c_str(), &status) != 0) {
         return false;
     }
-    std::array<char, 32> device{};
-    std::snprintf(
-        device.data(), device.size(), "%02x:%02x", major(status.st_dev), minor(status.st_dev));
+    const std::string device =
+        std::format("{:02x}:{:02x}", major(status.st_dev), minor(status.st_dev));
     return std::ranges::any_of(read_file_locks(), [&](const FileLock& lock) {
-        return lock.device == device.data() && lock.inode == std::to_string(status.st_ino);
+        return lock.device == device && lock.inode == std::to_string(status.st_ino);
     });
 }
 

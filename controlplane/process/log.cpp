@@ -6,10 +6,9 @@
 
 #include <algorithm>
 #include <array>
-#include <cinttypes>
-#include <cstdio>
+#include <chrono>
 #include <cstdlib>
-#include <ctime>
+#include <format>
 #include <mutex>
 
 #include "controlplane/process/process_log.h"
@@ -35,20 +34,7 @@ std::string printable(std::string_view text) {
 }
 
 std::string timestamp(LogLines::Time now) {
-    using namespace std::chrono;
-    const auto ms = floor<milliseconds>(now.time_since_epoch()).count();
-    const std::time_t seconds = static_cast<std::time_t>(ms / 1000 - (ms % 1000 < 0 ? 1 : 0));
-    std::tm parts{};
-    gmtime_r(&seconds, &parts);
-    std::array<char, 32> date{};
-    std::strftime(date.data(), date.size(), "%Y-%m-%dT%H:%M:%S", &parts);
-    std::array<char, 48> all{};
-    std::snprintf(all.data(),
-                  all.size(),
-                  "%s.%03dZ",
-                  date.data(),
-                  static_cast<int>(((ms % 1000) + 1000) % 1000));
-    return all.data();
+    return std::format("{:%FT%T}Z", std::chrono::floor<std::chrono::milliseconds>(now));
 }
 
 std::string seconds_text(LogLines::Time::duration span) {
@@ -187,11 +173,8 @@ LogStyle log_style_of_stderr() {
     if (stream == nullptr || fstat(STDERR_FILENO, &status) != 0) {
         return LogStyle::plain;
     }
-    std::uint64_t device = 0;
-    std::uint64_t inode = 0;
-    const bool read = std::sscanf(stream, "%" SCNu64 ":%" SCNu64, &device, &inode) == 2;
-    return read && device == status.st_dev && inode == status.st_ino ? LogStyle::journal
-                                                                     : LogStyle::plain;
+    return stream == std::format("{}:{}", status.st_dev, status.st_ino) ? LogStyle::journal
+                                                                        : LogStyle::plain;
 }
 
 // Never destroyed: its thread may wait for the reader of stderr for ever.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The version of this build: RELEASE+COMMIT, as in 0.2.0+1a2b3c4d5e6f. The release is that of
+// The version of this build: RELEASE+COMMIT, as in 2.0.0+1a2b3c4d5e6f. The release is that of
 // meson's project(); tools/source_commit names the commit. It needs neither DPDK nor the router.
 #pragma once
 

@@ -8,6 +8,8 @@
 
 #include "controlplane/selftest/checks.h"
 
+#include "controlplane/config/joined.h"
+
 namespace posthaste::controlplane::selftest {
 namespace {
 
@@ -17,14 +19,6 @@ constexpr std::uint64_t kStragglersMs = 2'000;
 
 std::string seconds_text(const Plan& plan) {
     return std::to_string(plan.wait_ms / 1'000) + " s";
-}
-
-std::string joined(const std::vector<std::string>& parts, const char* separator) {
-    std::string text;
-    for (const std::string& part : parts) {
-        text += (text.empty() ? "" : separator) + part;
-    }
-    return text;
 }
 
 CheckResult judge_link(const Plan& plan, const Link& link) {
@@ -43,7 +37,7 @@ CheckResult judge_link(const Plan& plan, const Link& link) {
     std::string text =
         link.megabits == 0 ? "up" : "up, " + std::to_string(link.megabits) + " Mbit/s";
     if (!link.standby_members.empty()) {
-        text += "; on standby, and so not tested: " + joined(link.standby_members, ", ");
+        text += "; on standby, and so not tested: " + joined(link.standby_members);
     }
     return {Verdict::ok, text};
 }

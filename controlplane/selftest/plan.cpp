@@ -2,9 +2,11 @@
 #include "controlplane/selftest/plan.h"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 #include <utility>
 
+#include "controlplane/config/joined.h"
 #include "controlplane/config/port_addresses.h"
 #include "controlplane/config/port_devices.h"
 
@@ -41,10 +43,7 @@ std::vector<std::pair<std::string, Choice>> all_choices(const Config& file) {
 std::expected<std::vector<Choice>, std::string> choose(const Config& file,
                                                        const std::vector<std::string>& names) {
     const auto choices = all_choices(file);
-    std::string all;
-    for (const auto& [name, choice] : choices) {
-        all += (all.empty() ? "" : ", ") + name;
-    }
+    const std::string all = joined(std::views::keys(choices));
     std::vector<Choice> chosen;
     for (const std::string& name : names) {
         const auto found = std::ranges::find_if(

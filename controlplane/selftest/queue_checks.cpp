@@ -5,6 +5,8 @@
 
 #include "controlplane/selftest/checks.h"
 
+#include "controlplane/config/joined.h"
+
 namespace posthaste::controlplane::selftest {
 namespace {
 
@@ -17,11 +19,8 @@ constexpr const char* kFewerQueues =
 
 // "queue 1" or "queues 1, 3".
 std::string queues_text(const std::vector<std::uint16_t>& queues) {
-    std::string text;
-    for (const std::uint16_t queue : queues) {
-        text += (text.empty() ? "" : ", ") + std::to_string(queue);
-    }
-    return (queues.size() == 1 ? "queue " : "queues ") + text;
+    return (queues.size() == 1 ? "queue " : "queues ") +
+           joined(queues, ", ", [](unsigned queue) { return std::to_string(queue); });
 }
 
 // Each flow has two probes, one after the other.

@@ -98,7 +98,7 @@ class FrameEncoder {
 
 void announce_frames(const FramesRequest& request, const Json& start) {
     if (!start.at("silent").empty()) {
-        std::cerr << "these routers are not included (earlier release, busy, or not reachable): "
+        std::cerr << "these routers are not included (busy or not reachable): "
                   << cell("silent", start.at("silent")) << '\n';
     }
     std::cerr << request.words.front() + " runs on " + cell("router", start.at("router")) +

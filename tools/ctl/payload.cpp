@@ -6,6 +6,7 @@
 #include <charconv>
 #include <cstdio>
 #include <cstring>
+#include <format>
 #include <memory>
 
 #include "controlplane/command/protocol.h"
@@ -13,8 +14,6 @@
 namespace posthaste::tools {
 
 namespace {
-
-constexpr const char* kHexDigits = "0123456789abcdef";
 
 struct CloseFile {
     void operator()(std::FILE* file) const { std::fclose(file); }
@@ -44,10 +43,8 @@ std::expected<std::string, std::string> read_as_hex(const std::string& path, boo
                                " bytes, the maximum that the router can test");
     }
     std::string digits;
-    for (const char c : bytes) {
-        const auto byte = static_cast<unsigned char>(c);
-        digits += kHexDigits[byte >> 4];
-        digits += kHexDigits[byte & 0x0f];
+    for (const unsigned char byte : bytes) {
+        digits += std::format("{:02x}", byte);
     }
     return digits;
 }

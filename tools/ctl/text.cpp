@@ -3,11 +3,10 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdio>
-#include <ctime>
+#include <chrono>
+#include <format>
 
 #include "routing/base/characters.h"
-#include "routing/base/text.h"
 
 namespace posthaste::tools {
 
@@ -27,37 +26,21 @@ constexpr std::array<std::string_view, 10> kUngrouped = {
     "worker",
 };
 
-constexpr std::string_view kMinutes = " min ";
-
-std::string formatted(const char* format, double value) {
-    std::array<char, 64> text;
-    const int length = std::snprintf(text.data(), text.size(), format, value);
-    return {text.data(), static_cast<std::size_t>(std::clamp(length, 0, 63))};
-}
-
-std::string two_digits(std::uint64_t number) {
-    return (number < 10 ? "0" : "") + std::to_string(number);
-}
-
-std::string hex_byte(std::uint32_t byte) {
-    return {routing::kHexDigits[(byte >> 4U) & 15U], routing::kHexDigits[byte & 15U]};
-}
-
 std::string escaped_bytes(std::string_view bytes, std::uint32_t /*point*/) {
     std::string text;
     for (const char byte : bytes) {
-        text += "\\x" + hex_byte(static_cast<unsigned char>(byte));
+        text += std::format("\\x{:02x}", static_cast<unsigned char>(byte));
     }
     return text;
 }
 
 std::string escaped_for_json(std::string_view /*bytes*/, std::uint32_t point) {
-    return "\\u" + hex_byte(point >> 8U) + hex_byte(point);
+    return std::format("\\u{:04x}", point);
 }
 
 std::string number_cell(std::string_view key, const Json& value) {
     if (value.is_number_float()) {
-        return formatted("%.1f", value.get<double>());
+        return std::format("{:.1f}", value.get<double>());
     }
     if (std::ranges::find(kUngrouped, key) != kUngrouped.end()) {
         return value.dump();
@@ -120,40 +103,30 @@ std::string grouped(std::int64_t number) {
 std::string duration(std::uint64_t ms) {
     const std::uint64_t seconds = ms / 1'000;
     if (ms < 1'000) {
-        return std::to_string(ms) + " ms";
+        return std::format("{} ms", ms);
     }
     if (seconds < 60) {
-        return std::to_string(seconds) + '.' + std::to_string(ms % 1'000 / 100) + " s";
+        return std::format("{}.{} s", seconds, ms % 1'000 / 100);
     }
     const std::uint64_t minutes = seconds / 60;
     if (minutes < 60) {
-        return std::to_string(minutes).append(kMinutes) + two_digits(seconds % 60) + " s";
+        return std::format("{} min {:02} s", minutes, seconds % 60);
     }
     const std::uint64_t hours = minutes / 60;
     if (hours < 24) {
-        return std::to_string(hours) + " h " + two_digits(minutes % 60) + " min";
+        return std::format("{} h {:02} min", hours, minutes % 60);
     }
-    return std::to_string(hours / 24) + " d " + two_digits(hours % 24) + " h";
+    return std::format("{} d {:02} h", hours / 24, hours % 24);
 }
 
 std::string utc(std::uint64_t ms) {
-    const auto seconds = static_cast<std::time_t>(ms / 1'000);
-    std::tm parts{};
-    std::array<char, 32> text{};
-    if (::gmtime_r(&seconds, &parts) == nullptr ||
-        std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%S", &parts) == 0) {
-        return std::to_string(ms) + " ms";
-    }
-    std::array<char, 8> fraction{};
-    std::snprintf(fraction.data(), fraction.size(), ".%03uZ", static_cast<unsigned>(ms % 1'000));
-    return std::string(text.data()) + fraction.data();
+    return std::format("{:%FT%T}Z", std::chrono::sys_days{} + std::chrono::milliseconds(ms));
 }
 
 std::string size(std::uint64_t bytes) {
-    constexpr std::array<const char*, 5> units = {
-        "%.1f KiB", "%.1f MiB", "%.1f GiB", "%.1f TiB", "%.1f PiB"};
+    constexpr std::array units = {"KiB", "MiB", "GiB", "TiB", "PiB"};
     if (bytes < 1'024) {
-        return std::to_string(bytes) + " B";
+        return std::format("{} B", bytes);
     }
     double scaled = static_cast<double>(bytes) / 1'024;
     std::size_t unit = 0;
@@ -161,7 +134,7 @@ std::string size(std::uint64_t bytes) {
         scaled /= 1'024;
         ++unit;
     }
-    return formatted(units[unit], scaled);
+    return std::format("{:.1f} {}", scaled, units[unit]);
 }
 
 std::size_t width(std::string_view text) {

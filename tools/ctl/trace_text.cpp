@@ -2,8 +2,7 @@
 #include "tools/ctl/trace_text.h"
 
 #include <algorithm>
-#include <iomanip>
-#include <sstream>
+#include <format>
 
 namespace posthaste::tools {
 
@@ -23,7 +22,7 @@ std::string labelled(const char* before, const Json& object, const char* key) {
 
 // "request from ID to capability NAME", "answer from ID to ID, capability NAME"
 std::string frame_title(const Json& frame) {
-    const std::string kind = labelled("", frame, "kind");  // earlier routers do not tell it
+    const std::string kind = labelled("", frame, "kind");  // only messages have one
     const std::string capability = labelled("capability ", frame, "capability");
     const std::string addressing = labelled("", frame, "addressing");
     std::string to = labelled(" to ", frame, "destination");
@@ -37,21 +36,22 @@ std::string frame_title(const Json& frame) {
            labelled(" from ", frame, "source") + to;
 }
 
-void write_hop(std::ostream& out, const Json& hop) {
-    out << "  " << utc(hop.at("at_ns").get<std::uint64_t>() / 1'000'000)
-        << labelled(" router ", hop, "router") << labelled(", port ", hop, "port")
-        << labelled(", worker ", hop, "worker")
-        << (hop.at("origin") == "received" ? "" : labelled(", ", hop, "origin")) << '\n';
+std::string hop_text(const Json& hop) {
+    std::string text = "  " + utc(hop.at("at_ns").get<std::uint64_t>() / 1'000'000) +
+                       labelled(" router ", hop, "router") + labelled(", port ", hop, "port") +
+                       labelled(", worker ", hop, "worker") +
+                       (hop.at("origin") == "received" ? "" : labelled(", ", hop, "origin")) + '\n';
     for (const auto& [stage, verdict] : hop.at("stages").items()) {
-        out << "    " << std::left << std::setw(kStageColumns) << printable(stage) << ' '
-            << printable(verdict.get<std::string>()) << '\n';
+        text += std::format("    {:{}} {}\n",
+                            printable(stage),
+                            kStageColumns,
+                            printable(verdict.get<std::string>()));
     }
+    return text;
 }
 
 std::string random_span_id(std::mt19937_64& random) {
-    std::ostringstream out;
-    out << std::hex << std::setfill('0') << std::setw(16) << (random() | 1);  // 0 is no id
-    return out.str();
+    return std::format("{:016x}", random() | 1);  // 0 is no id
 }
 
 void add_attribute(Json& attributes, const std::string& key, const Json& value) {
@@ -99,24 +99,23 @@ Json span_of_hop(const Json& frame, const Json& hop) {
 }  // namespace
 
 std::string trace_text(const Json& frame) {
-    std::ostringstream out;
-    out << frame_title(frame) << labelled(", ", frame, "bytes") << " bytes"
-        << labelled("\n  conversation ", frame, "conversation")
-        << labelled(", message ", frame, "message") << labelled(", of request ", frame, "request")
-        << labelled(", fragment ", frame, "fragment")
-        << labelled("\n  traceparent ", frame, "traceparent") << '\n';
+    std::string text = frame_title(frame) + labelled(", ", frame, "bytes") + " bytes" +
+                       labelled("\n  conversation ", frame, "conversation") +
+                       labelled(", message ", frame, "message") +
+                       labelled(", of request ", frame, "request") +
+                       labelled(", fragment ", frame, "fragment") +
+                       labelled("\n  traceparent ", frame, "traceparent") + '\n';
     const Json& hops = frame.at("hops");
     for (const Json& hop : hops) {
-        write_hop(out, hop);
+        text += hop_text(hop);
         const Json next = hop.value("next_router", Json());
         const auto is_next = [&next](const Json& other) { return other.at("router") == next; };
         if (!next.is_null() && std::ranges::none_of(hops, is_next)) {
-            out << labelled("  no report from router ", hop, "next_router")
-                << (frame.value("flagged", false) ? "\n" : ": the frame has no trace flag\n");
+            text += labelled("  no report from router ", hop, "next_router") +
+                    (frame.at("flagged").get<bool>() ? "\n" : ": the frame has no trace flag\n");
         }
     }
-    out << '\n';
-    return out.str();
+    return text + '\n';
 }
 
 Json trace_spans(const Json& frame, std::mt19937_64& random) {

@@ -73,7 +73,7 @@ TEST(trace_text, the_title_names_a_capability_by_how_it_is_addressed) {
     frame["addressing"] = "capability-all";
     EXPECT_EQ(title_of(frame), "request from A to all providers of capability ocr, 72 bytes");
     frame["addressing"] = "agent";
-    frame.erase("kind");
+    frame["kind"] = nullptr;
     EXPECT_EQ(title_of(frame), "data from A to B, capability ocr, 72 bytes");
 }
 

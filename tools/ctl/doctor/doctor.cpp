@@ -3,8 +3,7 @@
 
 #include <algorithm>
 #include <array>
-#include <iomanip>
-#include <sstream>
+#include <format>
 
 #include "controlplane/command/protocol.h"
 #include "tools/ctl/doctor/checks.h"
@@ -113,14 +112,17 @@ std::string level_name(Level level) {
 std::string findings_text(const Findings& findings) {
     constexpr int kLevelWidth = 9;
     constexpr int kTopicWidth = 11;
-    std::ostringstream text;
+    std::string text;
     bool has_commands = false;
     for (const Finding& finding : findings) {
-        text << std::left << std::setw(kLevelWidth) << level_name(finding.level)
-             << std::setw(kTopicWidth) << finding.topic
-             << printable(join({finding.subject, finding.text}, ": ")) << '\n';
+        text += std::format("{:{}}{:{}}{}\n",
+                            level_name(finding.level),
+                            kLevelWidth,
+                            finding.topic,
+                            kTopicWidth,
+                            printable(join({finding.subject, finding.text}, ": ")));
         for (const std::string& command : finding.commands) {
-            text << std::string(kLevelWidth + kTopicWidth + 2, ' ') << command << '\n';
+            text += std::string(kLevelWidth + kTopicWidth + 2, ' ') + command + '\n';
             has_commands = true;
         }
     }
@@ -128,10 +130,11 @@ std::string findings_text(const Findings& findings) {
         const auto count = count_of(findings, level);
         return std::to_string(count) + " " + level_name(level) + (count == 1 ? "" : "s");
     };
-    text << '\n'
-         << counted(Level::problem) << ", " << counted(Level::warning) << '.'
-         << (has_commands ? " Nothing was changed; run the commands as root.\n" : "\n");
-    return text.str();
+    return std::format("{}\n{}, {}.{}\n",
+                       text,
+                       counted(Level::problem),
+                       counted(Level::warning),
+                       has_commands ? " Nothing was changed; run the commands as root." : "");
 }
 
 std::string json_text(const Json& json) {

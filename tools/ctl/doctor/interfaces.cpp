@@ -12,8 +12,8 @@
 
 #include <array>
 #include <cstdint>
-#include <cstdio>
 #include <cstring>
+#include <format>
 #include <map>
 
 #include "controlplane/files/descriptor.h"
@@ -129,9 +129,7 @@ void add_address(const KernelAddress& address,
                  Interface& to) {
     std::string hexadecimal;
     for (const std::uint32_t word : address.words) {
-        std::array<char, sizeof "12345678"> text{};
-        std::snprintf(text.data(), text.size(), "%08X", word);
-        hexadecimal += text.data();
+        hexadecimal += std::format("{:08X}", word);
     }
     to.has_connections |= connected.contains(hexadecimal);
     if (!address.is_link_local) {

@@ -6,9 +6,12 @@
 #include <algorithm>
 #include <cctype>
 #include <charconv>
+#include <format>
 #include <fstream>
+#include <ranges>
 #include <sstream>
 
+#include "controlplane/config/joined.h"
 #include "routing/base/text.h"
 
 namespace posthaste::tools::doctor {
@@ -50,11 +53,7 @@ Words split(std::string_view text, std::string_view separators) {
 }
 
 std::string join(const Words& words, std::string_view separator) {
-    std::string text;
-    for (const std::string& word : words) {
-        text.append(text.empty() ? "" : separator).append(word);
-    }
-    return text;
+    return controlplane::joined(words | std::views::drop_while(std::ranges::empty), separator);
 }
 
 bool has(const Words& words, std::string_view word) {
@@ -92,11 +91,7 @@ std::string core_list(const std::set<unsigned>& cores) {
 }
 
 std::string ordered_core_list(const std::vector<unsigned>& cores) {
-    Words numbers;
-    for (const unsigned core : cores) {
-        numbers.push_back(std::to_string(core));
-    }
-    return join(numbers, ",");
+    return controlplane::joined(cores, ",", [](unsigned core) { return std::to_string(core); });
 }
 
 std::string shell_word(std::string_view text) {
@@ -115,7 +110,7 @@ std::string shell_word(std::string_view text) {
         if (is_quotable(c)) {
             word += static_cast<char>(c);
         } else {
-            word += {'\\', 'x', routing::kHexDigits[c / 16], routing::kHexDigits[c % 16]};
+            word += std::format("\\x{:02x}", c);
         }
     }
     return word + "'";
