@@ -440,7 +440,6 @@ void Router::add_operation(std::optional<LogLevel> log_level) {
     add<LimitsModule>({config_, modules_});
     add<PeersModule>({config_,
                       clock_,
-                      *publisher_,
                       tables.rib(),
                       routes.router_table(),
                       get<SharedAddressModule>(),
