@@ -75,7 +75,6 @@ bool write_formers(const SearchPage& page, routing::TlvWriter& tlvs, std::size_t
     }
     const bool omits_silent = at < end && page.set != nullptr &&
                               has_steady_provider(*page.set, query, page.directory, page.now_ms);
-    bool is_complete = formers.is_complete;
     const std::uint64_t last = std::min<std::uint64_t>(end, at + kFormersPerPage);
     for (std::size_t patterns = 0; at < last && patterns < kFormerPatternsPerPage; ++at) {
         const FormerProviders::Former& former = formers.log->at(at);
@@ -90,7 +89,6 @@ bool write_formers(const SearchPage& page, routing::TlvWriter& tlvs, std::size_t
                 continue;
             }
         }
-        is_complete = is_complete && verdict != Departure::Verdict::unknown;
         if (verdict != Departure::Verdict::may_run) {
             continue;
         }
@@ -104,7 +102,7 @@ bool write_formers(const SearchPage& page, routing::TlvWriter& tlvs, std::size_t
     if (at < end) {
         tlvs.put_u32(routing::Tlv::cursor, static_cast<std::uint32_t>(at) | kFormerCursor);
     }
-    return is_complete;
+    return formers.is_complete;
 }
 
 }  // namespace

@@ -14,7 +14,7 @@ namespace posthaste::controlplane {
 
 // What a client is told about an agent. The values are those of the wire format.
 struct Departure {
-    enum class Verdict : std::uint8_t { unknown, may_run, gone, static_route };
+    enum class Verdict : std::uint8_t { may_run = 1, gone, static_route };
 
     Verdict verdict = Verdict::may_run;
     std::uint64_t at_ms = 0;  // when this router learned that it is gone

@@ -96,7 +96,6 @@ void OutageNotices::scan_agents(std::uint64_t now_ms) {
     }
 }
 
-// Clients of earlier releases take it for a request to send a heartbeat.
 void OutageNotices::send(const routing::Registration& agent) {
     constexpr auto kCode = routing::ErrorCode::unauthorised;
     constexpr std::uint16_t kFlags = routing::flag::extended | routing::answer_flag::unreachable;

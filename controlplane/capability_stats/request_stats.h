@@ -26,7 +26,7 @@ struct RequestCounts {
     std::array<std::uint64_t, kDurationBoundsSeconds.size() + 1> by_duration{};
     std::uint64_t failed = 0;
     double seconds = 0;  // of all completed requests
-    // Whether they were queued or running. Releases before 1.4.0 report neither.
+    // Whether they were queued or running.
     std::uint64_t expired = 0;
     std::uint64_t cancelled = 0;
     std::uint64_t rejected = 0;  // by the provider's queue timeout

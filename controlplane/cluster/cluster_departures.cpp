@@ -82,17 +82,10 @@ Departure ClusterDepartures::departure_of(const routing::AgentId& agent) const {
                (slot && parts_.router_table.routers()[*slot].in_use()) ||
                (known.stamp != 0 && claim.body.since > known.since());
     });
-    if (is_claimed) {
-        return {};
-    }
-    if (known.end() == SessionEnd::gone) {
+    if (!is_claimed && known.end() == SessionEnd::gone) {
         return {Departure::Verdict::gone, known.at_ms};
     }
-    const auto withdrawals = store.withdrawals_of(agent);
-    const bool is_unexplained =
-        known.end() == SessionEnd::none &&
-        std::ranges::any_of(withdrawals, [](const auto& each) { return each.end == 0; });
-    return {is_unexplained ? Departure::Verdict::unknown : Departure::Verdict::may_run, 0};
+    return {};
 }
 
 }  // namespace posthaste::controlplane

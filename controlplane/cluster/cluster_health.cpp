@@ -64,8 +64,7 @@ constexpr FindingKind kRoutesBehind{
     Fails::cluster_check,
     "Route changes of a live router have not reached this router's tables for 5 s.",
     "Check the named router and the management network; `show versions` shows the lag. Each agent "
-    "that is replaced costs about 200 bytes per peer. If the named router runs 1.4.0 or earlier, "
-    "upgrade it."};
+    "that is replaced costs about 200 bytes per peer."};
 constexpr FindingKind kNotJoined{
     "not_joined",
     Severity::warning,

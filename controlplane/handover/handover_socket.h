@@ -14,7 +14,7 @@ namespace posthaste::controlplane {
 
 // What the new process says, in this order.
 enum class HandoverWord : char {
-    send_keys = 'K',      // optional; releases before 1.4.0 ignore it
+    send_keys = 'K',      // optional
     send_sessions = 'S',  // optional
     take_over = 'T',
     ready = 'R',  // it forwards

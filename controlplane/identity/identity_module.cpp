@@ -302,8 +302,8 @@ void IdentityModule::tell_removals() {
     }
 }
 
-// The client libraries of all releases answer this error with a heartbeat. Each then sends two
-// registers, so a cycle reminds no more than it can serve.
+// Clients answer this error with a heartbeat. Each then sends two registers, so a cycle reminds no
+// more than it can serve.
 void IdentityModule::send_reminders() {
     constexpr std::size_t kPerCycle = 32;
     auto& reminders = review_.reminders();

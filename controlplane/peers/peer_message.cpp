@@ -47,7 +47,7 @@ void put_findings(RouterFindings findings, Json& object) {
     }
 }
 
-// Earlier releases would show advice among the findings as a warning, so it has its own key.
+// Advice has its own key, since the receiver treats every row of "findings" as an alert.
 void put_findings_and_advice(const RouterFindings& findings, Json& object) {
     RouterFindings advice = findings;
     std::erase_if(advice, std::not_fn(&RouterFinding::is_advice));
@@ -118,11 +118,6 @@ std::string text_at(Json& object, const char* key) {
     return object[key].is_string() ? object[key].get<std::string>() : std::string();
 }
 
-// 0: the key is missing.
-std::uint64_t number_at(Json& object, const char* key) {
-    return object[key].is_number_unsigned() ? object[key].get<std::uint64_t>() : 0;
-}
-
 std::optional<PeerMessage> settings_in(Json& object) {
     SettingsAnswer answer;
     for (const Json& key : object["keys"]) {
@@ -139,7 +134,8 @@ std::optional<PeerMessage> settings_in(Json& object) {
 std::optional<PeerMessage> report_of(Json& object) {
     const auto is_number = [](const Json& value) { return value.is_number_unsigned(); };
     if (!is_number(object["asked_ms"]) || !is_number(object["tenants"]) ||
-        !is_number(object["secrets"]) || !object["served"].is_array() ||
+        !is_number(object["secrets"]) || !is_number(object["access"]) ||
+        !is_number(object["settings"]) || !object["served"].is_array() ||
         !std::ranges::all_of(object["served"], is_number)) {
         return std::nullopt;
     }
@@ -147,8 +143,8 @@ std::optional<PeerMessage> report_of(Json& object) {
     object["asked_ms"].get_to(report.asked_ms);
     object["tenants"].get_to(report.tenants.rules);
     object["secrets"].get_to(report.tenants.secrets);
-    report.tenants.access = number_at(object, "access");
-    report.settings = number_at(object, "settings");
+    object["access"].get_to(report.tenants.access);
+    object["settings"].get_to(report.settings);
     object["served"].get_to(report.served);
     for (const Json& text : object["polled"]) {
         if (const auto master =
@@ -192,10 +188,11 @@ std::optional<PeerMessage> decode_peer_message(std::string_view text) {
         return std::nullopt;
     }
     const std::string kind = text_at(object, "kind");
-    if (kind == "ask" && object["asked_ms"].is_number_unsigned()) {
+    if (kind == "ask" && object["asked_ms"].is_number_unsigned() &&
+        object["settings"].is_number_unsigned()) {
         return ReportQuestion{object["asked_ms"].get<std::uint64_t>(),
                               object["findings"] == true,
-                              number_at(object, "settings")};
+                              object["settings"].get<std::uint64_t>()};
     }
     if (kind == "settings") {
         return settings_in(object);

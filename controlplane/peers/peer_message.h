@@ -25,8 +25,7 @@ inline constexpr std::size_t kPeerMessageBytesMax = 900;
 struct ReportQuestion {
     std::uint64_t asked_ms = 0;  // by the clock of the router that asks
     bool wants_findings = false;
-    // The checksum of the settings that the sender assumes the receiver to have. 0: it compares
-    // none.
+    // The checksum of the settings that the sender assumes the receiver to have.
     std::uint64_t known_settings = 0;
 };
 
@@ -36,7 +35,7 @@ struct PeerReport {
     std::vector<std::uint64_t> served{};  // see group_number()
     std::optional<RouterFindings> findings{};
     std::vector<routing::IpAddress> polled{};  // VRRP masters, as far as they fit
-    std::uint64_t settings = 0;                // their checksum; 0: the router is too old to tell
+    std::uint64_t settings = 0;                // their checksum
 };
 
 // It precedes a report if the question has assumed other settings.

@@ -55,12 +55,6 @@ void PeerReports::take(const std::string& router, const SettingsAnswer& answer) 
     }
 }
 
-bool PeerReports::has_fallen_silent(const std::string& router, std::uint64_t now_ms) const {
-    constexpr std::uint64_t kSilenceMs = 2'500;
-    const auto known = peers_.find(router);
-    return known != peers_.end() && now_ms > known->second.asked_ms.value_or(now_ms) + kSilenceMs;
-}
-
 std::vector<std::pair<std::string, TenantDigest>> PeerReports::tenants(std::uint64_t now_ms) const {
     std::vector<std::pair<std::string, TenantDigest>> current;
     for (const auto& [router, peer] : peers_) {

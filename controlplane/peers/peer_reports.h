@@ -34,8 +34,6 @@ class PeerReports {
     bool take(const std::string& router, const PeerReport& report, std::uint64_t now_ms);
     void take(const std::string& router, const SettingsAnswer& answer);
 
-    // Whether the router has answered before, but not the last two questions.
-    [[nodiscard]] bool has_fallen_silent(const std::string& router, std::uint64_t now_ms) const;
     // The routers whose last report still counts, with their tenants.
     [[nodiscard]] std::vector<std::pair<std::string, TenantDigest>> tenants(
         std::uint64_t now_ms) const;
@@ -61,7 +59,7 @@ class PeerReports {
     };
 
     [[nodiscard]] bool has_other_settings(const Peer& peer) const {
-        return peer.reported_settings != 0 && peer.reported_settings != own_settings_;
+        return peer.reported_settings != own_settings_;
     }
 
     std::uint64_t own_settings_ = 0;

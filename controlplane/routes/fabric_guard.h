@@ -24,7 +24,7 @@ class FabricGuard {
     // Whether workers know who must answer at this adjacency. A test must wait for that.
     [[nodiscard]] bool is_published(std::uint16_t adjacency,
                                     const dataplane::ForwardingState& state) const;
-    // nullopt: the router of this adjacency knows no proofs.
+    // nullopt: the router of this adjacency is no member of the cluster.
     [[nodiscard]] std::optional<routing::PathProof> proof_for(std::uint16_t adjacency,
                                                               const routing::PathTest& test);
 

@@ -8,9 +8,6 @@
 
 namespace posthaste::controlplane {
 
-// Clients of 0.1.0 send datagrams of at least 1 232 bytes.
-inline constexpr unsigned kNarrowBelow = 1'260;
-
 extern const std::span<const FindingKind> kPathFindings;
 
 // Gives each other router at most one finding.

@@ -6,11 +6,13 @@
 #include <vector>
 
 #include "controlplane/process/log.h"
-#include "controlplane/routes/path_health.h"
 
 namespace posthaste::controlplane {
 
 namespace {
+
+// Overlay networks reduce the MTU of a socket port's paths, but not below this many bytes.
+constexpr unsigned kOverlayMtuMin = 1'260;
 
 const RouterSlot* router_at(const std::vector<RouterSlot>& routers, std::uint16_t adjacency) {
     const auto slot = std::ranges::find_if(routers, [adjacency](const RouterSlot& router) {
@@ -99,8 +101,8 @@ void PathNotes::note(const MtuProbes::Change& change) {
     add_event(NotedKind::path_mtu_changed, slot->config.name, mtu + " bytes to " + path);
     if (change.mtu == change.port_mtu) {
         log_notice("packets of " + mtu + " bytes arrive at " + where + " again");
-    } else if (parts_.config.ports[slot->port].is_socket() && change.mtu >= kNarrowBelow) {
-        log_notice("the path to " + where + " has an MTU of " + mtu);  // as overlay networks have
+    } else if (parts_.config.ports[slot->port].is_socket() && change.mtu >= kOverlayMtuMin) {
+        log_notice("the path to " + where + " has an MTU of " + mtu);
     } else {
         log_warning("packets of " + std::to_string(change.port_mtu) +
                     " bytes are lost on the path to " + where + ": the path has an MTU of " + mtu +

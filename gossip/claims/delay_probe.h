@@ -26,14 +26,13 @@ class DelayProbe {
 
     void note_reply(std::uint64_t now_ms) noexcept {
         was_slow_ = is_overdue(now_ms) && bytes_ >= kBusyBytes;
-        has_replied_ = true;
         sent_ms_.reset();
         next_ms_ = now_ms + kDelayedMs / 2;
     }
 
-    // Whether the peer's messages are queued for kDelayedMs. Releases before 1.5.0 never reply.
+    // Whether the peer's messages are queued for kDelayedMs.
     [[nodiscard]] bool is_delayed(std::uint64_t now_ms) const noexcept {
-        return was_slow_ || (has_replied_ && is_overdue(now_ms) && bytes_ >= kBusyBytes);
+        return was_slow_ || (is_overdue(now_ms) && bytes_ >= kBusyBytes);
     }
 
   private:
@@ -46,8 +45,7 @@ class DelayProbe {
     std::optional<std::uint64_t> sent_ms_;  // of the request that has no reply yet
     std::uint64_t next_ms_ = 0;             // the earliest time of the next one
     std::size_t bytes_ = 0;                 // received since the last one
-    bool has_replied_ = false;
-    bool was_slow_ = false;  // the last round trip
+    bool was_slow_ = false;                 // the last round trip
 };
 
 }  // namespace posthaste::gossip::claims

@@ -163,7 +163,7 @@ struct NotHere {
 };
 
 // Asks for an agent, or for a capability by its key (routing/capability/capability_name.h), which
-// no agent can have. Older routers treat a capability as an unknown agent.
+// no agent can have.
 struct Discover {
     routing::AgentId agent;
 };
@@ -218,21 +218,20 @@ struct Providers {
 inline constexpr std::size_t kProvidersMax = 16;
 inline constexpr std::size_t kProviderSetsBytesMax = 64 * 1'024;
 
-// The owner of each entry of the push or chunk that follows. Earlier releases refuse an entry with
-// more fields, but skip a message that they do not know.
+// The owner of each entry of the push or chunk that follows. An entry has a fixed set of fields:
+// a router refuses one with more, but skips a message that it does not know.
 struct Owners {
     std::vector<routing::Fingerprint> keys;
 };
 
 // The tenant of each claim of the next message but `Owners`: a push, a chunk, or the answer to a
-// question. It is a message of its own for the same reason. Further words, which earlier releases
-// ignore, are two bitmaps with one bit for each claim: `extended`, then `reports_outages`.
+// question. It is a message of its own for the same reason. Further words are two bitmaps with one
+// bit for each claim: `extended`, then `reports_outages`.
 struct ClaimTenants {
     std::vector<std::uint64_t> tenants;
 };
 
-// Requests the loads that have changed since their claims were written. Releases before 1.5.0 skip
-// this message and the next.
+// Requests the loads that have changed since their claims were written.
 struct LoadsAsk {};
 
 // A publisher may have been given a list without the receiver's subscribers.

@@ -32,8 +32,7 @@ struct ClaimBody {
     std::uint32_t mobility = 0;  // incremented with every move
     std::uint64_t since = 0;     // hybrid timestamp of the attachment: milliseconds << 16 | counter
     std::uint64_t capabilities = 0;  // hash of a capability set of the same keyspace; 0: none
-    // The agent's key. Earlier releases do not know it, so the keyspace's fingerprint leaves it
-    // out.
+    // The agent's key. The protocol leaves it out of the keyspace's fingerprint.
     routing::Fingerprint owner{};
     std::uint64_t tenant = 0;      // as in routing::Credentials; left out like the owner
     bool extended = false;         // the agent is an extended client; also left out

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "routing/frame/answer_flags.h"
 #include "tests/unit/controlplane/agents/registrar_fixture.h"
 
 namespace posthaste::controlplane {
@@ -90,6 +91,14 @@ TEST_F(registrar, acknowledges_with_the_granted_lease) {
     EXPECT_EQ(ack.source, kRouterId);
     EXPECT_EQ(ack.message, 0x77U);
     EXPECT_EQ(ack.payload, (Bytes{33, 4, 0, 0, 0x03, 0xe8})) << "the least there is, one second";
+}
+
+// Without TLV 53, clients of 1.5.0 infer departures from timing.
+TEST_F(registrar, announces_departure_queries_to_an_extended_client) {
+    auto spec = test::control_spec(Type::register_agent, kPadding);
+    spec.flags = flag::extended;
+    ASSERT_EQ(receive(spec).drop, Drop::none);
+    EXPECT_TRUE(std::ranges::starts_with(answer().payload, Bytes{33, 4, 0, 0, 0x75, 0x30, 53, 0}));
 }
 
 TEST_F(registrar, leaves_the_lease_out_of_an_answer_that_would_outgrow_its_request) {

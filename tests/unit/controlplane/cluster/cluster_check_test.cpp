@@ -11,10 +11,7 @@ namespace {
 
 class cluster_check : public ::testing::Test, public MemberHealth {
   protected:
-    cluster_check() {
-        source.third = gossip::membership::MemberStatus::left;
-        source.second().answers_peer_questions = true;
-    }
+    cluster_check() { source.third = gossip::membership::MemberStatus::left; }
 
     void ask_for_findings() override {
         if (++rounds == cured_in_round) {
@@ -66,11 +63,9 @@ TEST_F(cluster_check, waits_for_the_cure_and_no_longer) {
     EXPECT_NEAR(answer["took_ms"].get<double>(), 25 * ClusterCheck::kRoundMs, 500);
 }
 
-TEST_F(cluster_check, a_router_must_tell_its_findings_unless_it_is_of_an_earlier_release) {
+TEST_F(cluster_check, a_router_must_tell_its_findings) {
     of_peer.reset();
     EXPECT_EQ(checked()["result"], "unanswered");
-    source.second().answers_peer_questions = false;
-    EXPECT_EQ(checked()["result"], "equal");
 }
 
 }  // namespace

@@ -5,6 +5,9 @@
 
 #include <gtest/gtest.h>
 
+#include "controlplane/cluster/routers.h"
+#include "controlplane/routes/fabric_guard.h"
+#include "dataplane/burst/forwarding_state.h"
 #include "tests/support/route_box.h"
 
 namespace posthaste::controlplane {
@@ -290,6 +293,24 @@ TEST(cluster_routes_members, a_member_with_a_section_is_where_the_section_says) 
     EXPECT_EQ(cluster[1].next_hops.find_router("r2"), slot);
     EXPECT_FALSE(cluster[1].fib.mask.out(slot));
     EXPECT_EQ(cluster[1].next_hops.members_alone(), 0U);
+}
+
+TEST(cluster_routes_members, a_member_without_the_tag_pp_must_prove_its_paths) {
+    const claims::RouterId id = router_id_of("c", "r2");
+    gossip::membership::MemberView view{
+        .name = "r2",
+        .tags = router_tags(id, 7947, seed_address("10.2.0.2:4747", 0).value(), std::nullopt)};
+    ASSERT_EQ(view.tags.erase("pp"), 1U);
+    RouteCluster cluster(1);
+    cluster.tell(1, router_of(view, "c").value().value());
+    const RouterTable& table = cluster[1].next_hops;
+    const PathTests tests(1);
+    FabricGuard guard(cluster[1].config, table, tests);
+    guard.follow_routers();
+    dataplane::ForwardingState state;
+    guard.contribute(state);
+    const RouterSlot& router = table.routers()[table.find_router("r2").value()];
+    EXPECT_EQ(state.tested_routers.at(router.adjacency), claims::number(id));
 }
 
 }  // namespace posthaste::controlplane

@@ -6,6 +6,8 @@
 #include <array>
 #include <random>
 
+#include "controlplane/process/version.h"
+
 namespace posthaste::controlplane {
 namespace {
 
@@ -76,8 +78,7 @@ class FabricPair {
                                  .fabric_port = 4'747,
                                  .fabric = loopback_,
                                  .keys = keys,
-                                 .random_seed = static_cast<std::uint64_t>(name[0]),
-                                 .tags = {{kPathProofsTag, "2"}}};
+                                 .random_seed = static_cast<std::uint64_t>(name[0])};
         return Cluster::open(config, name, start, now_ms_).value();
     }
 
@@ -115,6 +116,11 @@ TEST(fabric_links, replayed_and_truncated_datagrams_change_no_session) {
     pair.run(5, 0);
     ASSERT_NE(pair.session(), nullptr);
     EXPECT_EQ(pair.session()->connection(), connection);
+}
+
+TEST(fabric_links, a_router_announces_its_version) {
+    FabricPair pair({}, {});
+    EXPECT_EQ(pair.first().membership().member("a").value().tags.at("ver"), version());
 }
 
 TEST(fabric_links, a_router_that_restarted_before_it_failed_updates_its_tags) {

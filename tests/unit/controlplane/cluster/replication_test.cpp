@@ -310,30 +310,24 @@ TEST_F(replication, claims_of_a_router_that_is_out_are_neither_copied_nor_compar
     EXPECT_FALSE(group[2].has_leftovers_at_peers(PlaneGroup::id(1)));
 }
 
-// As releases before 1.5.0 do.
-TEST_F(replication, a_peer_that_aborts_a_long_delta_gets_a_snapshot) {
+TEST_F(replication, a_peer_far_behind_gets_a_delta) {
     using namespace gossip::claims;
     add(3'000);
     ASSERT_TRUE(group[1].connect(9, false, std::nullopt, group.now_ms));
-    FrameReader frames(cluster_hash("posthaste"));
-    const auto start_of_range = [&](std::initializer_list<Message> messages) {
-        for (const Message& message : messages) {
-            group[1].receive(9, encode(message, cluster_hash("posthaste")), group.now_ms);
-        }
-        frames.add(group[1].take_output(9, kFrameBytesMax, group.now_ms));
-        std::optional<std::uint64_t> from;
-        for (auto frame = frames.next(); frame && *frame; frame = frames.next()) {
-            const auto message = decode((*frame)->kind, (*frame)->body);
-            const auto* const begin = std::get_if<RangeBegin>(&*message);
-            from = begin != nullptr ? begin->from : from;
-        }
-        return from;
-    };
     const Generation generation = group[1].store().row(PlaneGroup::id(1))->at.generation;
-    EXPECT_EQ(start_of_range({Hello{RouterId{2}}, Pull{1, RouterId{1}, generation, 10}}), 10U);
-    EXPECT_EQ(start_of_range({RangeAbort{1, false, gossip::claims::Refusal::range_too_large},
-                              Pull{2, RouterId{1}, generation, 10}}),
-              0U);
+    for (const Message& message :
+         {Message(Hello{RouterId{2}}), Message(Pull{1, RouterId{1}, generation, 10})}) {
+        group[1].receive(9, encode(message, cluster_hash("posthaste")), group.now_ms);
+    }
+    FrameReader frames(cluster_hash("posthaste"));
+    frames.add(group[1].take_output(9, kFrameBytesMax, group.now_ms));
+    std::optional<std::uint64_t> from;
+    for (auto frame = frames.next(); frame && *frame; frame = frames.next()) {
+        const auto message = decode((*frame)->kind, (*frame)->body);
+        const auto* const begin = std::get_if<RangeBegin>(&*message);
+        from = begin != nullptr ? begin->from : from;
+    }
+    EXPECT_EQ(from, 10U);
 }
 
 }  // namespace

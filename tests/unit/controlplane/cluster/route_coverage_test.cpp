@@ -48,8 +48,7 @@ class route_coverage : public testing::Test {
         }
     }
 
-    // Router 1 hears of a position that it never reaches, like that of an older peer whose
-    // snapshots keep being aborted.
+    // Router 1 hears of a position that it never reaches.
     void fall_behind(std::size_t router) {
         using namespace gossip::claims;
         DigestRow row = *cluster.planes[router].store().row(RouterId{router});

@@ -51,6 +51,8 @@ TEST(routers, tags_say_what_a_router_is) {
                                         {"ar", "1"},
                                         {"hb", "1"},
                                         {"hq", "1"},
+                                        {"pp", "2"},
+                                        {"pq", "1"},
                                         {"pt", "1"}}));
     const auto router = router_of(view("a"), "c").value();
     ASSERT_TRUE(router);
@@ -60,13 +62,10 @@ TEST(routers, tags_say_what_a_router_is) {
     EXPECT_EQ(router->fabric.to_text(), "192.0.2.1");
     EXPECT_EQ(router->fabric_port, 4747);
     EXPECT_FALSE(router->second_fabric);
-    EXPECT_TRUE(router->answers_path_tests);
     MemberView two_ports = view("a");
     two_ports.tags = tags;
     two_ports.tags["rid"] = view("a").tags["rid"];
     EXPECT_EQ(router_of(two_ports, "c").value()->second_fabric, second);
-    two_ports.tags.erase("pt");
-    EXPECT_FALSE(router_of(two_ports, "c").value()->answers_path_tests);
 }
 
 TEST(routers, a_router_that_answers_on_the_fabric_is_alive_until_it_leaves) {

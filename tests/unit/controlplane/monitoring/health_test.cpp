@@ -21,7 +21,7 @@ Json snapshot_with(const char* pointer, const Json& value) {
                   {"name": "edge1", "up": true, "agents": 0}],
         "routers": [{"router": "east", "address": "10.0.0.2", "port": "fabric", "udp_port": 4747,
                      "port_up": true, "out": false, "withdrawn": false, "reached": true,
-                     "detour": null, "path_down": false, "answer_due": false, "path_mtu": null}],
+                     "detour": null, "path_down": false, "answer_due": false}],
         "cluster": {"members": {"failed": 0}, "alone": false, "leaving": false,
                     "refused_routers": [], "without_session": []},
         "peers": {"other_tenants": [], "other_secrets": [], "rival_masters": []},
@@ -68,7 +68,6 @@ TEST(health, what_needs_attention_soon_is_a_warning) {
     EXPECT_EQ(verdict_with("/routers/0/path_down", true), "warning path_down");
     EXPECT_EQ(verdict_with("/routers/0/detour", "north"), "warning path_down");
     EXPECT_EQ(verdict_with("/routers/0/answer_due", true), "warning path_untested");
-    EXPECT_EQ(verdict_with("/routers/0/path_mtu", 1'259), "warning path_narrow");
     EXPECT_EQ(verdict_with("/cluster/members/failed", 1), "warning member_failed");
     EXPECT_EQ(verdict_with("/cluster/alone", true), "warning router_alone");
     EXPECT_EQ(verdict_with("/cluster/refuses_claims", true), "warning claims_refused");

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include <nlohmann/json.hpp>
+
 #include "tests/support/numbered_id.h"
 
 namespace posthaste::controlplane {
@@ -47,20 +49,40 @@ TEST(peer_message, every_name_fits) {
 }
 
 TEST(peer_message, malformed_and_unknown_ones_are_ignored_but_not_those_with_more_keys) {
-    for (
-        const char* const text :
-        {"",
-         "P",
-         "P[]",
-         R"({"kind":"ask","asked_ms":1})",
-         R"(P{"kind":"later"})",
-         R"(P{"kind":"ask","asked_ms":-1})",
-         R"(P{"kind":"name","agent":5})",
-         R"(P{"kind":"report","asked_ms":1,"tenants":1,"secrets":1,"served":["a"]})",
-         R"(P{"kind":"report","asked_ms":1,"tenants":1,"secrets":1,"served":[],"findings":[1]})"}) {
+    for (const char* const text :
+         {"",
+          "P",
+          "P[]",
+          R"({"kind":"ask","asked_ms":1,"settings":1})",
+          R"(P{"kind":"later"})",
+          R"(P{"kind":"ask","asked_ms":-1,"settings":1})",
+          R"(P{"kind":"ask","asked_ms":1})",
+          R"(P{"kind":"name","agent":5})",
+          R"(P{"kind":"report","asked_ms":1,"tenants":1,"secrets":1,"served":[]})"}) {
         EXPECT_FALSE(decode_peer_message(text).has_value()) << text;
     }
-    EXPECT_TRUE(decode_peer_message(R"(P{"kind":"ask","asked_ms":1,"later":{}})").has_value());
+    const std::string report =
+        R"(P{"kind":"report","asked_ms":1,"tenants":1,"secrets":1,"access":1,"settings":1,)";
+    EXPECT_TRUE(decode_peer_message(report + R"("served":[]})").has_value());
+    EXPECT_FALSE(decode_peer_message(report + R"("served":["a"]})").has_value());
+    EXPECT_FALSE(decode_peer_message(report + R"("served":[],"findings":[1]})").has_value());
+    EXPECT_TRUE(
+        decode_peer_message(R"(P{"kind":"ask","asked_ms":1,"settings":1,"later":{}})").has_value());
+}
+
+// Routers of 1.5.0 read these keys.
+TEST(peer_message, a_report_has_advice_under_its_own_key) {
+    const PeerReport report{
+        .asked_ms = 1,
+        .tenants = {2, 3, 5},
+        .findings = RouterFindings{{.code = "open_port", .text = "a", .is_advice = true},
+                                   {.code = "port_down", .text = "b"}},
+        .settings = 6};
+    EXPECT_EQ(nlohmann::json::parse(encode_peer_message(report).substr(1)),
+              nlohmann::json::parse(R"({
+        "kind": "report", "asked_ms": 1, "tenants": 2, "secrets": 3, "access": 5, "settings": 6,
+        "served": [], "advice": [{"code": "open_port", "text": "a"}],
+        "findings": [{"code": "port_down", "critical": false, "fails": false, "text": "b"}]})"));
 }
 
 }  // namespace

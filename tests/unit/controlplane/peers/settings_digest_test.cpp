@@ -182,8 +182,8 @@ TEST(peer_reports, a_check_waits_for_lost_settings_and_none_are_sent_twice) {
     EXPECT_TRUE(reports.findings_of("east", 0).has_value());
     EXPECT_EQ(reports.other_settings(1).at(0).settings, theirs);
     EXPECT_EQ(assumed(), report.settings);
-    reports.take("east", {.asked_ms = 2}, 2);
-    EXPECT_TRUE(reports.other_settings(2).empty()) << "it runs an earlier release again";
+    reports.take("east", {.asked_ms = 2, .settings = 7}, 2);
+    EXPECT_TRUE(reports.other_settings(2).empty()) << "it has the same settings again";
 }
 
 TEST(peer_message, advice_arrives_behind_any_number_of_findings) {

@@ -43,14 +43,11 @@ TEST(tenant_digest, rules_and_secrets_differ_apart) {
     EXPECT_EQ(digest_of(other).secrets, digest.secrets);
 }
 
-TEST(tenant_digest, access_rules_count_only_between_routers_that_know_them) {
+TEST(tenant_digest, access_rules_count_as_rules) {
     auto other = two_tenants();
     other[0].accept_from = {"vision"};
     const TenantDigest guarded = digest_of(other);
-    TenantDigest plain = digest_of(two_tenants());
-    EXPECT_TRUE(guarded.has_other_rules(plain));
-    plain.access = 0;
-    EXPECT_FALSE(guarded.has_other_rules(plain));
+    EXPECT_TRUE(guarded.has_other_rules(digest_of(two_tenants())));
     other[0].accept_from = {"vision", "billing"};
     EXPECT_EQ(digest_of(other), guarded);
     other[0].enforce = false;
