@@ -102,9 +102,7 @@ Reply begin_show_agents(AgentCommands& agents, const Arguments& arguments) {
 // Ignores the case of ASCII letters.
 bool name_contains(std::string_view name, std::string_view part) {
     const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : +c; };
-    const auto same = [lower](char one, char other) { return lower(one) == lower(other); };
-    return part.empty() ||
-           std::search(name.begin(), name.end(), part.begin(), part.end(), same) != name.end();
+    return std::ranges::contains_subrange(name, part, {}, lower, lower);
 }
 
 constexpr std::array kAgentOrPort{

@@ -2,6 +2,7 @@
 #include "controlplane/agents/stats_module.h"
 
 #include <cstring>
+#include <format>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -9,7 +10,6 @@
 #include "controlplane/agents/sender_endpoint.h"
 #include "controlplane/core/module_interface.h"
 #include "controlplane/core/punted_frame.h"
-#include "routing/base/text.h"
 #include "routing/capability/capability_name.h"
 #include "routing/frame/own_frame.h"
 #include "routing/pattern/pattern.h"
@@ -88,7 +88,7 @@ std::string ascii_label(std::string_view text) {
         if (c >= ' ' && c <= '~') {
             label += c;
         } else {
-            label += {'\\', 'x', routing::kHexDigits[byte >> 4], routing::kHexDigits[byte & 15]};
+            label += std::format("\\x{:02x}", byte);
         }
     }
     return label;

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/cluster/address_check.h"
 
-#include <array>
 #include <cerrno>
 #include <charconv>
-#include <cstdio>
 #include <cstring>
+#include <format>
 #include <fstream>
 #include <sstream>
 
@@ -24,9 +23,7 @@ std::string address_in_proc(const routing::IpAddress& ip) {
     for (std::size_t at = 0; at < bytes; at += 4) {
         std::uint32_t word = 0;
         std::memcpy(&word, ip.bytes.data() + at, sizeof word);
-        std::array<char, 9> digits{};
-        std::snprintf(digits.data(), digits.size(), "%08X", word);
-        text += digits.data();
+        text += std::format("{:08X}", word);
     }
     return text;
 }

@@ -2,8 +2,10 @@
 #include "controlplane/cluster/cluster_alarm.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "controlplane/cluster/cluster_text.h"
+#include "controlplane/config/joined.h"
 
 namespace posthaste::controlplane {
 
@@ -113,13 +115,10 @@ std::optional<ClusterAlarm::Line> ClusterAlarm::on_turn(
     if (std::ranges::any_of(seeds, is_explained)) {
         return std::nullopt;  // a seed does answer, but cannot be read
     }
-    std::string text;
-    for (const SocketAddress& seed : seeds) {
-        text += (text.empty() ? "" : ", ") + text_of(seed);
-    }
-    for (const std::string& seed : unresolved) {
-        text += (text.empty() ? "" : ", ") + seed;
-    }
+    auto names = seeds | std::views::transform([](const auto& seed) { return text_of(seed); }) |
+                 std::ranges::to<std::vector>();
+    names.append_range(unresolved);
+    const auto text = joined(names);
     return Line{LogLevel::warning,
                 "no cluster seed is responding (" + text +
                     "), so this router runs alone and keeps retrying. Check [cluster] seeds, and "

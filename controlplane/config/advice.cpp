@@ -2,8 +2,10 @@
 #include "controlplane/config/advice.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "controlplane/config/config_findings.h"
+#include "controlplane/config/joined.h"
 #include "controlplane/config/near_word.h"
 #include "controlplane/config/tenant_rules.h"
 
@@ -28,12 +30,11 @@ void advise_on_identity(const PortConfig& port, std::vector<Advice>& advice) {
 }
 
 void advise_on_tags(const Config& config, const PortConfig& port, std::vector<Advice>& advice) {
-    std::string names;
-    for (const TenantConfig& tenant : config.tenants) {
-        if (port.source_check == dataplane::SourceCheck::off || may_use_port(tenant, port.name)) {
-            names += (names.empty() ? "" : ", ") + tenant.name;
-        }
-    }
+    const auto is_exposed = [&port](const TenantConfig& tenant) {
+        return port.source_check == dataplane::SourceCheck::off || may_use_port(tenant, port.name);
+    };
+    const auto names =
+        joined(config.tenants | std::views::filter(is_exposed), ", ", &TenantConfig::name);
     if (!names.empty() && !port.wants_tags()) {
         const bool is_strict = port.source_check == dataplane::SourceCheck::strict;
         advice.push_back({AdviceKind::tenant_without_tags,

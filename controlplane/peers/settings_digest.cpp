@@ -2,8 +2,10 @@
 #include "controlplane/peers/settings_digest.h"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 
+#include "controlplane/config/joined.h"
 #include "controlplane/peers/tenant_digest.h"
 
 namespace posthaste::controlplane {
@@ -175,10 +177,9 @@ std::string value_text(const Setting& setting, std::uint32_t hash) {
 
 std::string routers_text(std::span<const PeerSettings* const> peers) {
     constexpr std::size_t kNamedMax = 3;
-    std::string text = peers.size() == 1 ? "router " : "routers ";
-    for (std::size_t i = 0; i < std::min(peers.size(), kNamedMax); ++i) {
-        text += (i == 0 ? "" : ", ") + peers[i]->router;
-    }
+    const auto name_of = [](const PeerSettings* peer) { return peer->router; };
+    const std::string text = (peers.size() == 1 ? "router " : "routers ") +
+                             joined(peers | std::views::take(kNamedMax), ", ", name_of);
     return peers.size() > kNamedMax
                ? text + " and " + std::to_string(peers.size() - kNamedMax) + " more"
                : text;

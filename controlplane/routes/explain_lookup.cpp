@@ -3,10 +3,12 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <ranges>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "controlplane/config/joined.h"
 #include "routing/frame/drop.h"
 #include "routing/frame/frame.h"
 
@@ -89,12 +91,8 @@ Json step_of_masked(const RouterSlot& slot) {
 }
 
 Json step_of_paths(const Config& config, std::span<const RouterPath> paths) {
-    std::string names;
-    for (const RouterPath& path : paths) {
-        if (path.in_use()) {
-            names.append(names.empty() ? "" : ", ").append(to_text(config, path.to));
-        }
-    }
+    const auto text = [&config](const RouterPath& path) { return to_text(config, path.to); };
+    const auto names = joined(paths | std::views::filter(&RouterPath::in_use), ", ", text);
     return step("paths",
                 std::to_string(std::ranges::count_if(paths, &RouterPath::in_use)),
                 "each conversation takes one of " + names);

@@ -5,6 +5,9 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <vector>
+
+#include "controlplane/config/joined.h"
 
 namespace posthaste::controlplane {
 
@@ -77,8 +80,8 @@ void PathReport::add_summary(const RouterSlot& router, Json& row) const {
 }
 
 void PathReport::add_to_snapshot(const RouterSlot& router, Json& row) const {
-    std::string missed;
-    std::string partial;
+    std::vector<std::string> missed;
+    std::vector<std::string> partial;
     for (const RouterPath& path : router.paths.all()) {
         const std::string name = to_text(config_, path.to);
         const PathTests::Counts counts = tests_.counts_of(path.adjacency);
@@ -88,14 +91,14 @@ void PathReport::add_to_snapshot(const RouterSlot& router, Json& row) const {
         row["tests_by_path"][name] = counts.tests;
         row["answers_by_path"][name] = counts.answers;
         if (router.paths.is_missed(path, router.configured)) {
-            missed.append(missed.empty() ? "" : ", ").append(name);
+            missed.push_back(name);
         } else if (is_partial_path(path)) {
-            partial.append(partial.empty() ? "" : ", ").append(name);
+            partial.push_back(name);
         }
     }
     row["path_down"] = !router.out && !missed.empty();
-    row["missed_paths"] = missed;
-    row["partial_paths"] = partial;
+    row["missed_paths"] = joined(missed);
+    row["partial_paths"] = joined(partial);
     row["path_mtu_bytes"] = mtu_of(router).value_or(0);
 }
 
