@@ -4,7 +4,6 @@ has the layout of the repository, so that relative links work."""
 from __future__ import annotations
 
 import argparse
-import os
 import pathlib
 import re
 import shutil
@@ -13,12 +12,6 @@ from collections.abc import Iterable
 from build_steps import ROOT
 
 MANUAL = ROOT / "tools/docs"
-# Installed paths of renamed pages. No link leads to them, and each points to the new name.
-RENAMED = [ROOT / "routing/messages-to-all.md", MANUAL / "reference/findings.md",
-           MANUAL / "sockets.md"]
-# The paths, without ".md", at which earlier packages installed a page. The copy has pointers there.
-MOVED = {"tools/contributing": "tools/docs/contributing.md",
-         "tools/doctor/README": "tools/ctl/doctor/README.md"}
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]+)")
 
 
@@ -40,17 +33,12 @@ def reachable(first: Iterable[pathlib.Path]) -> set[pathlib.Path]:
 def copy_manual(folder: pathlib.Path) -> None:
     also_at_top = [MANUAL / "release-notes.md", *ROOT.glob("configs/*.ini"),
                    *ROOT.glob("configs/*.rules")]
-    for file in reachable([MANUAL, *RENAMED, *also_at_top]):
+    for file in reachable([MANUAL, *also_at_top]):
         copy = folder / file.relative_to(ROOT)
         copy.parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(file, copy)
     for file in also_at_top:
         (folder / file.name).symlink_to(file.relative_to(ROOT))
-    for old, new in MOVED.items():
-        pointer = folder / f"{old}.md"
-        pointer.parent.mkdir(parents=True, exist_ok=True)
-        link = os.path.relpath(folder / new, pointer.parent)
-        pointer.write_text(f"This page has moved to [{new}]({link}).\n", "utf-8")
 
 
 if __name__ == "__main__":
