@@ -172,15 +172,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} keeps rejecting messages: {{ $labels.reason }}"
           description: See posthastectl show access, show rate-limits and trace.
-      # Publishing to a topic without subscribers is no failure, but routers before 1.4.0 cannot
-      # tell it apart.
+      # Publishing to a topic without subscribers is no failure.
       - alert: PosthasteCallsWithoutProvider
         expr: >-
           sum by (job, instance) (increase(posthaste_port_dropped_frames_total{
           reason=~"no_provider|unknown_capability"}[2m]))
-          - (sum by (job, instance) (increase(posthaste_harmless_capability_drops_total[2m]))
-          or sum by (job, instance) (0 * posthaste_port_dropped_frames_total)) > 0.5
-          unless on (job, instance) posthaste_version{version=~"(0|1[.][0-3])[.].*"}
+          - sum by (job, instance) (increase(posthaste_harmless_capability_drops_total[2m])) > 0.5
         for: 5m
         labels: {severity: warning}
         annotations:
