@@ -24,10 +24,17 @@ FUNCTION_LINES_MAX = 70
 
 # Of the functions of a class in all its source files, so that a further file gains nothing.
 CLASS_LINES_MAX = 500
-# The protocols of this folder are one state machine each.
-LONG_CLASS_FOLDERS = ("gossip/",)
 # These classes may not grow. Divide one before you add to it.
-LONGER_CLASSES = {"ClusterRoutes": 577, "Neighbours": 731, "Port": 597, "Rib": 694}
+LONGER_CLASSES = {
+    ("controlplane/cluster", "ClusterRoutes"): 573,
+    ("controlplane/neighbours", "Neighbours"): 731,
+    ("dataplane/ports", "Port"): 584,
+    ("gossip/claims", "ClaimStore"): 1377,
+    ("gossip/claims", "Session"): 1263,
+    ("gossip/membership", "MembershipState"): 1395,
+    ("gossip/membership", "SerfLayer"): 613,
+    ("routing/rib", "Rib"): 694,
+}
 
 FOLDERS = ("dataplane", "controlplane", "routing", "gossip", "tests", "tools", "configs")
 TOP_LEVEL = {*FOLDERS, "meson.build", "meson_options.txt", "README.md", "LICENSE"}  # and dot files
@@ -335,7 +342,7 @@ class Tree:
                 self.report(path, first, "size",
                             f"{name} has {last - first + 1} > {FUNCTION_LINES_MAX} lines")
             owner = name.rpartition("::")[0]
-            if owner and not path.startswith(LONG_CLASS_FOLDERS):
+            if owner:
                 self.classes[path.rpartition("/")[0], owner][path] += last - first + 1
         for match in re.finditer(BANNED_NAMES, code):
             self.report(path, code.count("\n", 0, match.start()) + 1, "names",
@@ -358,9 +365,9 @@ class Tree:
             self.search(path, code, "wait", TIMED_WAITS)
 
     def check_classes(self) -> None:
-        for (_, name), files in self.classes.items():
+        for (folder, name), files in self.classes.items():
             lines = sum(files.values())
-            if lines > (lines_max := LONGER_CLASSES.get(name, CLASS_LINES_MAX)):
+            if lines > (lines_max := LONGER_CLASSES.get((folder, name), CLASS_LINES_MAX)):
                 self.report(max(files), 1, "classes",
                             f"{name} has {lines} > {lines_max} lines; divide it into classes")
 

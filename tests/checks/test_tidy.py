@@ -5,6 +5,7 @@ import pathlib
 import pytest
 
 from checks.scratch import Repository
+from tidy import LONGER_CLASSES
 
 
 @pytest.mark.parametrize("name", ["tools/client/c/bad.c", "tools/client/c/bad.cpp"])
@@ -72,13 +73,23 @@ def test_a_folder_cannot_go_round_the_order(tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.parametrize(("folder", "second", "found"), [
-    ("routing", "Table", 1), ("routing", "Index", 0), ("gossip", "Table", 0)])
+    ("routing", "Table", 1), ("routing", "Index", 0), ("gossip", "Table", 1)])
 def test_a_long_class_gains_nothing_by_a_second_file(tmp_path: pathlib.Path, folder: str,
                                                      second: str, found: int) -> None:
     tree = Repository(tmp_path)
     body = "{" + "\n" * 59 + "}\n"
     tree.write({f"{folder}/table.cpp": f"void Table::add() {body}" * 8,
                 f"{folder}/more.cpp": f"std::string {second}::name() const {body}"})
+    assert len(violations(tree, "classes")) == found
+
+
+@pytest.mark.parametrize(("folder", "growth", "found"), [
+    ("gossip/claims", 0, 0), ("gossip/claims", 1, 1), ("gossip/seal", 0, 1)])
+def test_a_listed_class_keeps_its_size_only_in_its_folder(tmp_path: pathlib.Path, folder: str,
+                                                          growth: int, found: int) -> None:
+    tree = Repository(tmp_path)
+    lines = LONGER_CLASSES["gossip/claims", "Session"] + growth
+    tree.write({f"{folder}/session.cpp": "void Session::step() {}\n" * lines})
     assert len(violations(tree, "classes")) == found
 
 
