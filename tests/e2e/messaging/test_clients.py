@@ -12,8 +12,9 @@ import sys
 import pytest
 
 import suite
-from frames import Frame, read_records, read_reports
-from harness import ECHO
+from fields import PARTIAL, partial_details, read_states
+from frames import Frame, read_records
+from harness import ACK_FLAGS, ECHO
 from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS
 from stage import Stage
@@ -111,7 +112,9 @@ def test_the_examples_of_the_page_are_frames():
     assert (plain.ids, plain.data) == ((1, 2), b"hello")
     assert (fragment.destination, fragment.tlvs) == (ECHO, ((2, b"\0\1\0\2"),))
     assert read_records(packed) == [b"hi", b"you"]
-    assert [*read_reports(report)] == [(fragment.ids, 1, 2, [1])]
+    assert [each[:4] for each in read_states(report)] == \
+        [(fragment.ids, PARTIAL, 0, partial_details(2, {1}))]
+    assert report.flags == taken.flags == ACK_FLAGS
 
 
 BUSY = """

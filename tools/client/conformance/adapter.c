@@ -76,7 +76,7 @@ static void stream(ph_agent* agent, const char* to, unsigned limit) {
     show_outcome(error, count == limit ? "closed" : "complete");
 }
 
-static void obey_extended(ph_agent* agent, const char* text) {
+static void obey_and_show(ph_agent* agent, const char* text) {
     char name[101] = "";
     unsigned count = 0, conversation = 0;
     if (sscanf(text, "note %100s", name) == 1) {
@@ -173,7 +173,7 @@ static bool obey(ph_agent* agent, const ph_message* order) {
         tell(agent, order->from, "sent");
         free(data);
     } else {
-        obey_extended(agent, text);
+        obey_and_show(agent, text);
     }
     return strcmp(text, "end") != 0;
 }

@@ -40,7 +40,7 @@ async function flush() {
   show("delivered");
 }
 
-const extendedOrders = {
+const shownOrders = {
   note: (word) => show("note", word),
   async call(to, bytes, timeout, conversation, how) {
     const answer = await agent.request(to, zeros(bytes), {
@@ -91,7 +91,7 @@ async function obey(source, word, ...rest) {
     await agent.close();
   } else {
     try {
-      await extendedOrders[word]?.(...rest);
+      await shownOrders[word]?.(...rest);
     } catch (error) {
       if (!(error instanceof PosthasteError)) throw error;
       if (error instanceof Failed) show("failed", error.message);

@@ -40,7 +40,7 @@ def stream(agent: posthaste.blocking.Agent, to: str, limit: str) -> None:
     show("closed")
 
 
-def obey_extended(agent: posthaste.blocking.Agent, word: str, rest: list[str]) -> None:
+def obey_and_show(agent: posthaste.blocking.Agent, word: str, rest: list[str]) -> None:
     if word == "note":
         show("note", rest[0])
     elif word == "call":
@@ -107,7 +107,7 @@ def obey(agent: posthaste.blocking.Agent, order: posthaste.Message) -> bool:
         agent.send(order.source, b"sent", acknowledge=True)
     else:
         try:
-            obey_extended(agent, word, rest)
+            obey_and_show(agent, word, rest)
         except posthaste.Failed as error:
             show("failed", error)
         except posthaste.PosthasteError as error:

@@ -7,7 +7,6 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 HEADER = struct.Struct("!HBBBBBBHHI16s16sQQ")
-REPORT_HEAD = struct.Struct("!QQHHBB")
 PACKED = 32
 FOLLOWS, ANSWERS_OFFER, SHARED, CONFIRMS_PADDING = 1, 2, 4, 8  # in Frame.marks
 FILLER_IDS = b"\x08" + bytes(16)  # of a record that only gives a pack its length
@@ -82,16 +81,3 @@ def read_records(frame: Frame) -> list[bytes]:
             found.append(frame.data[at:at + (length & 0x7fff)])
         at += length & 0x7fff
     return found
-
-
-def read_reports(frame: Frame) -> Iterator[tuple[tuple[int, int], int, int, list[int]]]:
-    """Ids, fragments received, fragments granted, and the missing ones."""
-    at = 0
-    while at < len(frame.data):
-        conversation, message, received, granted, _, gaps = \
-            REPORT_HEAD.unpack_from(frame.data, at)
-        at += REPORT_HEAD.size
-        missing = [index for first, count in struct.iter_unpack("!HH", frame.data[at:at + 4 * gaps])
-                   for index in range(first, first + count)]
-        at += 4 * gaps
-        yield (conversation, message), received, granted, missing

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Plays extended routers and agents for a client.
+"""Plays routers and agents for a client.
 
 The stage keeps each frame, report and line of the client until a scenario takes it. So a scenario
 does not depend on their order, and a slow machine only adds copies."""
@@ -26,7 +26,6 @@ from harness import ACK_FLAGS, INCARNATION, NAMESPACE, ROUTER, Bench, router_err
 
 ANN, BOB, EVE, MARKER = (uuid.UUID(f"20000000-0000-4000-8000-00000000000{digit}").bytes
                          for digit in "1234")
-BASIC = uuid.UUID("20000000-0000-4000-8000-000000000005").bytes  # its reports stay in `frames`
 OTHER_NAME, WORK_NAME = "conformance/other", "conformance/work"  # of the stage; of the client
 OTHER, WORK = (uuid.uuid5(NAMESPACE, name).bytes for name in (OTHER_NAME, WORK_NAME))
 PATIENCE = 10.0  # seconds for what must happen
@@ -86,16 +85,14 @@ class Stage:
     def read_frame(self, router: socket.socket) -> None:
         datagram, stamps, _, client = router.recvmsg(65_535, 64)
         frame = Frame.decode(datagram)
-        basic = frame.destination == BASIC
-        assert basic or frame.flags & EXTENDED, \
-            f"a frame of type {frame.type} lacks the flag extended"
+        assert frame.flags & EXTENDED, f"a frame of type {frame.type} lacks the flag extended"
         seconds, nanoseconds = struct.unpack("ll", stamps[0][2]) if stamps else (time.time(), 0)
         self.history.append(frame)
         self.arrivals[id(frame)] = seconds + nanoseconds / 1e9, self.bench.sockets.index(router)
         self.bench.router, self.bench.client, self.bench.agent = router, client, frame.source
         if frame.type in (REGISTER, HEARTBEAT) and not self.silent:
             self.bench.acknowledge(frame, self.lease_ms, self.told)
-        if frame.type == MESSAGE and frame.flags & REPORT and not basic:
+        if frame.type == MESSAGE and frame.flags & REPORT:
             self.reports += read_states(frame)
             self.acks.append(frame)
         elif frame.type == QUERY and frame.data[0] == TLV_DEPARTURE:

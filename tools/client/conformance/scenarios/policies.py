@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import struct
 
-from extended_receiving import send_fragment
 from fields import (
     CANCEL, FINAL, OVERLOADED, PARTIAL, REFUSED, TAKEN, TLV_NAME, TLV_ORDER, UNAUTHORISED,
     UNKNOWN_CAPABILITY, attempt_of, fragment_of, is_posted, is_probe, order_of, partial_details,
     probe_data)
 from frames import PACKED, Frame, read_records
-from registry import extended
+from registry import scenario
+from scenarios.receiving import send_fragment
 from stage import ANN, EVE, OTHER, Stage, address
 
 REDIRECTED, ALONE = 15, 0x8000
@@ -36,7 +36,7 @@ def cancellation(stage: Stage, first: Frame) -> None:
         is_probe(frame) and (frame.destination, frame.data) == (ANN, probe_data(CANCEL, first))))
 
 
-@extended
+@scenario
 def a_verdict_holds_for_the_later_copies_of_a_message(stage: Stage) -> None:
     first = stage.call(ANN)
     stage.copy_of(first)
@@ -44,7 +44,7 @@ def a_verdict_holds_for_the_later_copies_of_a_message(stage: Stage) -> None:
     stage.printed("not delivered")
 
 
-@extended
+@scenario
 def a_verdict_holds_for_earlier_copies_only_if_the_policies_are_older(stage: Stage) -> None:
     def outcome(ms: int) -> str:
         stage.error(stage.copy_of(stage.call(ANN)), UNAUTHORISED, FINAL, standing(ms))
@@ -55,7 +55,7 @@ def a_verdict_holds_for_earlier_copies_only_if_the_policies_are_older(stage: Sta
     assert any(outcome(3_600_000) == "not delivered" for _ in range(4))
 
 
-@extended
+@scenario
 def the_receiver_is_told_to_drop_the_fragments_of_a_dropped_message(stage: Stage) -> None:
     first = stage.call(ANN, size=100_000)
     stage.error(fragment(stage, first, 3), UNAUTHORISED, FINAL)
@@ -63,7 +63,7 @@ def the_receiver_is_told_to_drop_the_fragments_of_a_dropped_message(stage: Stage
     cancellation(stage, first)
 
 
-@extended
+@scenario
 def struck_records_leave_their_pack_and_the_others_go_on(stage: Stage) -> None:
     """A client need not pack."""
     stage.accept(stage.post())
@@ -97,7 +97,7 @@ def struck_records_leave_their_pack_and_the_others_go_on(stage: Stage) -> None:
             "the other records have lost their number"
 
 
-@extended
+@scenario
 def a_redirected_request_leaves_its_order_and_any_agent_may_answer(stage: Stage) -> None:
     for to in ANN, OTHER:
         first = stage.call(to, conversation=5)
@@ -113,7 +113,7 @@ def a_redirected_request_leaves_its_order_and_any_agent_may_answer(stage: Stage)
         stage.finish(following)
 
 
-@extended
+@scenario
 def a_redirected_long_message_is_sent_again_to_the_same_destination(stage: Stage) -> None:
     first = stage.call(ANN, size=60_000)
     count = fragment_of(first)[1]
@@ -132,7 +132,7 @@ def a_redirected_long_message_is_sent_again_to_the_same_destination(stage: Stage
     stage.finish(first, by=EVE)
 
 
-@extended
+@scenario
 def a_long_message_begins_again_with_one_new_count(stage: Stage) -> None:
     first = stage.call(ANN, size=20_000)
     for frame in [fragment(stage, first, index) for index in range(3, 13)]:
@@ -147,7 +147,7 @@ def a_long_message_begins_again_with_one_new_count(stage: Stage) -> None:
     stage.finish(first)
 
 
-@extended
+@scenario
 def a_fragment_for_another_capability_completes_no_message(stage: Stage) -> None:
     stage.offer()
     stage.offer("conformance/other")
@@ -159,7 +159,7 @@ def a_fragment_for_another_capability_completes_no_message(stage: Stage) -> None
     stage.nothing_more_is_printed()
 
 
-@extended
+@scenario
 def a_name_counts_only_if_it_belongs_to_the_destination(stage: Stage) -> None:
     stage.offer("conformance/w*")
     request = stage.send(stage.job(b"a")._replace(tlvs=((TLV_NAME, b"conformance/well"),)))

@@ -11,7 +11,7 @@ from fields import (
     name_of, partial_details)
 from frames import Frame, read_records
 from harness import router_ack
-from registry import alone, extended
+from registry import alone, scenario
 from stage import ANN, BOB, LONG_MS, OTHER, OTHER_NAME, Stage
 
 
@@ -31,17 +31,17 @@ def check_backoff(stage: Stage, refuse: Callable[[Frame], None]) -> None:
     stage.finish(copies[0])
 
 
-@extended
+@scenario
 def overloaded_router_is_tried_with_backoff(stage: Stage) -> None:
     check_backoff(stage, lambda frame: stage.error(frame, OVERLOADED))
 
 
-@extended
+@scenario
 def overloaded_receiver_is_tried_with_backoff(stage: Stage) -> None:
     check_backoff(stage, lambda frame: stage.decline(frame, OVERLOADED))
 
 
-@extended
+@scenario
 def passing_errors_do_not_end_a_request(stage: Stage) -> None:
     for code in (LIFETIME, UNAUTHORISED, RATE_LIMITED, DRAINING):
         stage.error(request := stage.call(ANN), code)
@@ -49,13 +49,13 @@ def passing_errors_do_not_end_a_request(stage: Stage) -> None:
         stage.finish(stage.copy_of(request))
 
 
-@extended
+@scenario
 def final_and_other_errors_end_a_request(stage: Stage) -> None:
     check_refused(stage, UNAUTHORISED, FINAL)
     check_refused(stage, HOP_LIMIT)
 
 
-@extended
+@scenario
 @alone  # the client retries for only 150 ms
 def missing_destination_is_tried_again_and_not_delivered(stage: Stage) -> None:
     check_refused(stage, UNKNOWN_AGENT)
@@ -64,23 +64,23 @@ def missing_destination_is_tried_again_and_not_delivered(stage: Stage) -> None:
         check_refused(stage, code, to=OTHER)
 
 
-@extended
+@scenario
 def unreachable_destination_is_tried_until_the_deadline(stage: Stage) -> None:
     assert check_refused(stage, UNKNOWN_AGENT, UNREACHABLE, ms=700) > 0.69, "it ended early"
 
 
-@extended
+@scenario
 def unsettled_router_is_tried_until_the_deadline(stage: Stage) -> None:
     assert check_refused(stage, UNKNOWN_AGENT, UNSETTLED, ms=700) > 0.69, "it ended early"
 
 
-@extended
+@scenario
 def request_that_is_refused_until_the_deadline_is_not_delivered(stage: Stage) -> None:
     stage.check_not_delivered(lambda frame: stage.decline(frame, OVERLOADED), ms=500)
     check_refused(stage, RATE_LIMITED, ms=500)
 
 
-@extended
+@scenario
 def copy_that_nobody_refused_makes_the_outcome_not_known(stage: Stage) -> None:
     for to, code, flags in (ANN, UNKNOWN_AGENT, 0), (BOB, UNAUTHORISED, FINAL):
         stage.forget()
@@ -93,13 +93,13 @@ def copy_that_nobody_refused_makes_the_outcome_not_known(stage: Stage) -> None:
         assert stage.line(refuse_twice) == "not known", code
 
 
-@extended
+@scenario
 def message_with_an_unsent_fragment_is_not_delivered(stage: Stage) -> None:
     stage.call(ANN, size=500_000, ms=500)
     stage.printed("not delivered")
 
 
-@extended
+@scenario
 def one_message_is_repeated_for_an_unreachable_destination(stage: Stage) -> None:
     firsts = [stage.post(conversation=number) for number in (1, 2, 3)]
     stage.catch_up()
@@ -115,7 +115,7 @@ def one_message_is_repeated_for_an_unreachable_destination(stage: Stage) -> None
     assert stage.line(stage.accept) == "delivered"
 
 
-@extended
+@scenario
 def too_large_divides_for_1232_bytes(stage: Stage) -> None:
     stage.error(whole := stage.call(ANN, size=1_300), TOO_LARGE)
     assert fragment_of(whole) == (0, 1)
@@ -126,7 +126,7 @@ def too_large_divides_for_1232_bytes(stage: Stage) -> None:
     assert b"".join(frame.data for frame in frames) == whole.data and attempt_of(first) > 1
 
 
-@extended
+@scenario
 def too_large_does_not_stop_the_message_that_is_repeated_for_all(stage: Stage) -> None:
     stage.error(whole := stage.call(ANN, size=1_300), UNKNOWN_AGENT, UNREACHABLE)
     stage.forget()
@@ -136,7 +136,7 @@ def too_large_does_not_stop_the_message_that_is_repeated_for_all(stage: Stage) -
     stage.expect("the second one", lambda frame: fragment_of(frame) == (1, 2))
 
 
-@extended
+@scenario
 def message_that_is_sent_once_has_the_name(stage: Stage) -> None:
     stage.order(f"once {OTHER_NAME}")
     frame = stage.expect("the message", lambda frame: frame.type == MESSAGE)
@@ -149,14 +149,14 @@ def unanswered_heartbeat(stage: Stage) -> Frame:
     return stage.expect("a heartbeat", lambda frame: frame.type == HEARTBEAT)
 
 
-@extended
+@scenario
 def error_with_the_flag_taken_ends_the_client(stage: Stage) -> None:
     stage.error(unanswered_heartbeat(stage), UNAUTHORISED, ID_TAKEN)  # without a text
     stage.printed("ended")
     assert not any(frame.type == REGISTER for frame in stage.frames), "it registered again"
 
 
-@extended
+@scenario
 def registration_backs_off_while_all_routers_are_silent(stage: Stage) -> None:
     unanswered_heartbeat(stage)
     registers = [stage.expect("a registration", lambda frame: frame.type == REGISTER)
@@ -167,7 +167,7 @@ def registration_backs_off_while_all_routers_are_silent(stage: Stage) -> None:
     assert min(waits[-2:]) > 1.4 * min(waits), [round(wait, 2) for wait in waits]
 
 
-@extended
+@scenario
 def order_holds_across_a_change_of_routers(stage: Stage) -> None:
     message = stage.post()
     heartbeat = unanswered_heartbeat(stage)
@@ -192,17 +192,17 @@ def check_late_errors(stage: Stage, code: int, is_corrected: Callable[[Frame], o
     stage.finish(again)
 
 
-@extended
+@scenario
 def late_errors_do_not_end_a_message_that_has_got_its_name(stage: Stage) -> None:
     check_late_errors(stage, UNKNOWN_CAPABILITY, name_of)
 
 
-@extended
+@scenario
 def late_errors_do_not_end_a_message_that_was_refragmented(stage: Stage) -> None:
     check_late_errors(stage, TOO_LARGE, lambda frame: len(frame.datagram) <= 1_232)
 
 
-@extended
+@scenario
 def unknown_capability_gets_the_name_and_then_its_code_is_reported(stage: Stage) -> None:
     stage.order("request conformance/none 10")
     requests = []

@@ -1,20 +1,17 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Scenarios with packs for a capability. A client need neither send nor take them."""
+"""Scenarios with batches, for an agent and for a capability."""
 from __future__ import annotations
 
 import struct
 from collections.abc import Iterator
 
-from extended_receiving import send_fragment
-from fields import (
-    EXTENDED, FINAL, MESSAGE, RECORD, REPORT, TAKEN, TLV_NAME, UNAUTHORISED, attempt_of, is_posted,
-    name_of)
+from fields import FINAL, TAKEN, TLV_NAME, TRACED_BATCHES, UNAUTHORISED, is_posted, name_of
 from frames import PACKED, Frame, read_records
-from harness import INCARNATION
-from registry import alone, extended
+from registry import alone, scenario
+from scenarios.receiving import send_fragment
 from stage import ANN, OTHER, OTHER_NAME, WORK, WORK_NAME, Stage, address
 
-TLV_LEAD, TO_PROVIDER = 60, 0x80
+TLV_TRACE, TLV_LEAD, TO_PROVIDER = 3, 60, 0x80
 OWN_IDS = struct.Struct("!HBQQ")
 BURST = 700
 
@@ -28,15 +25,14 @@ def ids_in(pack: Frame) -> Iterator[tuple[int, int]]:
         yield conversation, message
 
 
-def take_burst(stage: Stage, flags: int, refusing: bool = False) -> None:
-    """ANN is the provider, and her reports have these flags. She must get each message."""
+def take_burst(stage: Stage, refusing: bool = False) -> None:
+    """ANN is the provider. She must get each message."""
     arrived: set[tuple[int, int]] = set()
 
     def respond(frame: Frame) -> None:
         if not is_posted(frame):
             return
         if frame.flags & PACKED:
-            assert flags & PACKED, "a pack goes to a provider that has not said that it takes them"
             assert (frame.destination, frame.addressing) == (ANN, TO_PROVIDER), \
                 "a pack is not marked for a provider's id"
             assert name_of(frame) == OTHER_NAME.encode(), "a pack lacks the capability's name"
@@ -44,8 +40,7 @@ def take_burst(stage: Stage, flags: int, refusing: bool = False) -> None:
                 stage.error(frame, UNAUTHORISED, FINAL)
                 return
         arrived.update(ids_in(frame) if frame.flags & PACKED else [frame.ids])
-        stage.send(Frame(MESSAGE, 0, 0, EXTENDED | REPORT | flags, frame.source, ANN, INCARNATION,
-                         data=RECORD.pack(*frame.ids, TAKEN, attempt_of(frame), 0, 0)))
+        stage.report(frame, TAKEN)
 
     stage.order(f"burst {OTHER_NAME} {BURST}")
     assert (line := stage.line(respond)) == "delivered", f"the adapter printed {line!r}"
@@ -53,22 +48,17 @@ def take_burst(stage: Stage, flags: int, refusing: bool = False) -> None:
     assert not any(frame.destination == OTHER and frame.flags & PACKED for frame in stage.history)
 
 
-@extended
-def a_provider_gets_no_packs_unless_its_reports_allow_them(stage: Stage) -> None:
-    take_burst(stage, 0)
-
-
-@extended
+@scenario
 def packs_for_a_capability_go_to_the_provider_and_have_the_name(stage: Stage) -> None:
-    take_burst(stage, PACKED)
+    take_burst(stage)
 
 
-@extended
+@scenario
 def the_messages_of_a_refused_pack_go_alone(stage: Stage) -> None:
-    take_burst(stage, PACKED, refusing=True)
+    take_burst(stage, refusing=True)
 
 
-@extended
+@scenario
 def each_message_of_a_pack_for_a_capability_is_taken_once(stage: Stage) -> None:
     def pack(*numbers: int) -> Frame:
         data = b"".join(OWN_IDS.pack(0x8002, 0, each, each) + b"m%d" % each for each in numbers)
@@ -77,24 +67,30 @@ def each_message_of_a_pack_for_a_capability_is_taken_once(stage: Stage) -> None:
 
     stage.offer()
     lead = stage.say(b"m1", addressing=1, destination=WORK, tlvs=[(TLV_LEAD, b"")])
-    takes_packs = stage.report_of(lead, TAKEN).frame.flags & PACKED
+    assert stage.report_of(lead, TAKEN).frame.flags & PACKED, "the ACK does not allow batches"
     stage.printed("begun m1")
-    if takes_packs:
-        stage.report_of(pack(3, 4), TAKEN)
-        stage.report_of(pack(2, 3, 5), TAKEN)
-        stage.report_of(stage.say(b"m4", conversation=4, message=4,
-                                  tlvs=[(TLV_NAME, WORK_NAME.encode())]), TAKEN)
-        stage.printed("begun m3", "begun m4", "begun m2", "begun m5")
+    stage.report_of(pack(3, 4), TAKEN)
+    stage.report_of(pack(2, 3, 5), TAKEN)
+    stage.report_of(stage.say(b"m4", conversation=4, message=4,
+                              tlvs=[(TLV_NAME, WORK_NAME.encode())]), TAKEN)
+    stage.printed("begun m3", "begun m4", "begun m2", "begun m5")
     stage.nothing_more_is_printed()
 
 
-@extended
+@scenario
+def ack_of_a_traced_message_allows_traced_batches(stage: Stage) -> None:
+    traceparent = b"\0\0" + bytes(range(1, 17)) + b"\1" + bytes(range(1, 9)) + b"\2\1"
+    message = stage.say(b"nothing", tlvs=((TLV_TRACE, traceparent),))
+    assert stage.report_of(message, TAKEN).frame.flags & TRACED_BATCHES, "flag 16384 is missing"
+
+
+@scenario
 def batch_is_unpacked(stage: Stage) -> None:
     stage.say(b"\0\6note a\0\6note b" + OWN_IDS.pack(0x8006, 0, 8, 9) + b"note c", PACKED)
     stage.printed("note a", "note b", "note c")
 
 
-@extended
+@scenario
 def batch_in_fragments_is_unpacked(stage: Stage) -> None:
     records = [struct.pack("!H", 998) + text.ljust(998) for text in (b"note a", b"note b")]
     batch = stage.compose(b"".join(records), PACKED)
@@ -103,7 +99,7 @@ def batch_in_fragments_is_unpacked(stage: Stage) -> None:
     stage.printed("note a", "note b")
 
 
-@extended
+@scenario
 @alone  # a client that is preempted between two messages does not batch them
 def small_messages_share_frames(stage: Stage) -> None:
     arrived: dict[tuple[int, int], int] = {}

@@ -6,14 +6,14 @@ import statistics
 import struct
 import time
 
-from extended_errors import unanswered_heartbeat
-from extended_providers import WITH_UNAVAILABLE, query_flags
 from fields import (
     ERROR, EXTENDED, HEARTBEAT, OVERLOADED, QUERY, REGISTER, SHUTS_DOWN, UNAUTHORISED, attempt_of,
     name_of)
 from frames import Frame, read_tlvs
 from harness import ROUTER, router_ack
-from registry import extended, with_one_router
+from registry import scenario, with_one_router
+from scenarios.errors import unanswered_heartbeat
+from scenarios.providers import WITH_UNAVAILABLE, query_flags
 from stage import BOB, OTHER_NAME, Stage
 
 TLV_SESSION, TLV_HEARTBEAT, TLV_RETRY = 41, 50, 51
@@ -26,7 +26,7 @@ def shut_down(stage: Stage) -> Frame:
     return heartbeat
 
 
-@extended
+@scenario
 def router_that_is_far_away_gets_the_name_from_the_start(stage: Stage) -> None:
     stage.forget()
     stage.silent = True
@@ -41,7 +41,7 @@ def router_that_is_far_away_gets_the_name_from_the_start(stage: Stage) -> None:
     assert (attempt_of(request), name_of(request)) == (1, OTHER_NAME.encode()), "it has no name"
 
 
-@extended
+@scenario
 def router_change_makes_a_search_list_all_providers(stage: Stage) -> None:
     request = stage.call()
     old = stage.router_of(shut_down(stage))
@@ -55,7 +55,7 @@ def router_change_makes_a_search_list_all_providers(stage: Stage) -> None:
     assert query_flags(query) == WITH_UNAVAILABLE, "only unavailable ones are listed"
 
 
-@extended
+@scenario
 @with_one_router
 def router_that_shuts_down_alone_is_asked_every_100_ms(stage: Stage) -> None:
     shut_down(stage)
@@ -67,7 +67,7 @@ def router_that_shuts_down_alone_is_asked_every_100_ms(stage: Stage) -> None:
     assert statistics.median(waits) > 0.07 and sorted(waits)[3] < 0.16, waits
 
 
-@extended
+@scenario
 @with_one_router
 def crowded_router_gets_few_heartbeats_until_there_is_work(stage: Stage) -> None:
     stage.lease_ms, stage.told = 600_000, struct.pack("!BBI", TLV_HEARTBEAT, 4, 15_000)
@@ -82,7 +82,7 @@ def crowded_router_gets_few_heartbeats_until_there_is_work(stage: Stage) -> None
         stage.expect("a heartbeat while a request is open", lambda frame: frame.type == HEARTBEAT)
 
 
-@extended
+@scenario
 @with_one_router
 def full_router_is_asked_again_at_its_time(stage: Stage) -> None:
     """A slow suite answers too late, which is silence. So the client gets several tries."""
@@ -103,7 +103,7 @@ def full_router_is_asked_again_at_its_time(stage: Stage) -> None:
     raise AssertionError(f"it comes before its time, or with another epoch: {waits}")
 
 
-@extended
+@scenario
 @with_one_router
 def only_router_that_was_silent_gets_the_same_epoch(stage: Stage) -> None:
     """A higher one would outrank a successor that this router has not heard of yet."""

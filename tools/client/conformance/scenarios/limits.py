@@ -5,13 +5,13 @@ from __future__ import annotations
 import struct
 import time
 
-from extended_calling import open_stream, send_part
-from extended_receiving import send_fragment
 from fields import (
     HEADERS, HELD, OVERLOADED, PARTIAL, REFUSED, TAKEN, TOO_LARGE, fragment_of, order_tlv,
     with_attempt, with_headers)
 from frames import Frame
-from registry import extended
+from registry import scenario
+from scenarios.calling import open_stream, send_part
+from scenarios.receiving import send_fragment
 from stage import ANN, PATIENCE, Stage
 
 MIB = 2**20
@@ -25,7 +25,7 @@ def fill_room(stage: Stage) -> list[Frame]:
             for number in range(1, 7)]
 
 
-@extended
+@scenario
 def limit_of_8000_fragments_beyond_a_missing_one(stage: Stage) -> None:
     frame = stage.post(ANN, 10 * MIB)
     while fragment_of(frame)[1] < 8_100:  # only short datagrams make so many fragments
@@ -50,7 +50,7 @@ def limit_of_8000_fragments_beyond_a_missing_one(stage: Stage) -> None:
     stage.expect("a further fragment", lambda frame: fragment_of(frame)[0] >= bits.bit_length())
 
 
-@extended
+@scenario
 def limit_of_32_mib_for_held_messages(stage: Stage) -> None:
     def send(number: int) -> Frame:
         return stage.say(b"nothing".ljust(JUMBO), tlvs=(order_tlv(7, number, 0),))
@@ -68,7 +68,7 @@ def limit_of_32_mib_for_held_messages(stage: Stage) -> None:
     assert stage.report_of(send(0)).state == TAKEN, "the held ones keep out the one they wait for"
 
 
-@extended
+@scenario
 def limit_of_1_mib_for_the_parts_at_a_caller(stage: Stage) -> None:
     request = open_stream(stage, 1_000)
     for number in range(1, 200):
@@ -78,7 +78,7 @@ def limit_of_1_mib_for_the_parts_at_a_caller(stage: Stage) -> None:
     assert number == MIB // JUMBO + 1, f"part {number} was refused"
 
 
-@extended
+@scenario
 def limit_of_16384_bytes_for_headers_can_be_used(stage: Stage) -> None:
     stage.offer()
     payload = with_headers(b"a".ljust(614), b"v" * (16_384 - len(b"key\0\0")))
@@ -89,7 +89,7 @@ def limit_of_16384_bytes_for_headers_can_be_used(stage: Stage) -> None:
     assert first.flags & HEADERS and stage.collect(first) == payload
 
 
-@extended
+@scenario
 def limit_of_2_s_for_the_room_of_a_silent_message(stage: Stage) -> None:
     began = time.time()
     fill_room(stage)

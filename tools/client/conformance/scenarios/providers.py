@@ -10,7 +10,7 @@ from fields import (
     attempt_of, is_posted, is_probe, is_request, name_of, order_of, probe_data)
 from frames import Frame, read_tlvs
 from harness import INCARNATION, router_error
-from registry import extended
+from registry import scenario
 from stage import ANN, BOB, EVE, OTHER, OTHER_NAME, Stage
 
 WITH_UNAVAILABLE, ONLY_UNAVAILABLE = 1, 4  # in TLV 40 of a query
@@ -68,7 +68,7 @@ def send_anew(stage: Stage, code: int, flags: int = 0) -> Frame:
     return frame
 
 
-@extended
+@scenario
 def search_asks_all_providers_before_the_request_goes_on(stage: Stage) -> None:
     request, query = begin_search(stage)
     tlvs = dict(read_tlvs(query.data))
@@ -84,7 +84,7 @@ def search_asks_all_providers_before_the_request_goes_on(stage: Stage) -> None:
     stage.finish(request, BOB)
 
 
-@extended
+@scenario
 def search_ends_at_the_provider_that_has_the_request(stage: Stage) -> None:
     request, query = begin_search(stage)
     stage.list_providers(query, ANN, BOB)
@@ -95,7 +95,7 @@ def search_ends_at_the_provider_that_has_the_request(stage: Stage) -> None:
     stage.finish(request)
 
 
-@extended
+@scenario
 def search_passes_a_provider_that_is_gone(stage: Stage) -> None:
     request, query = begin_search(stage)
     stage.list_providers(query, ANN, BOB)
@@ -105,7 +105,7 @@ def search_passes_a_provider_that_is_gone(stage: Stage) -> None:
     assert (frame.ids, frame.destination) == (request.ids, BOB)
 
 
-@extended
+@scenario
 def search_waits_for_a_provider_that_is_unreachable(stage: Stage) -> None:
     request, query = begin_search(stage)
     stage.list_providers(query, ANN, BOB)
@@ -115,7 +115,7 @@ def search_waits_for_a_provider_that_is_unreachable(stage: Stage) -> None:
     stage.never("a second provider got the request", is_anew, 0.05)
 
 
-@extended
+@scenario
 def search_at_an_old_sticky_provider_lists_only_unavailable_ones(stage: Stage) -> None:
     request, query = begin_search(stage, 60_000)
     assert query_flags(query) & ONLY_UNAVAILABLE
@@ -124,12 +124,12 @@ def search_at_an_old_sticky_provider_lists_only_unavailable_ones(stage: Stage) -
     stage.finish(request, BOB)
 
 
-@extended
+@scenario
 def search_with_another_strategy_lists_all_providers(stage: Stage) -> None:
     assert query_flags(begin_search(stage, 60_000, "weighted")[1]) == WITH_UNAVAILABLE
 
 
-@extended
+@scenario
 def search_waits_while_the_router_is_unsettled(stage: Stage) -> None:
     request, query = begin_search(stage)
     stage.list_providers(query, BOB, flags=EXTENDED | UNSETTLED)
@@ -142,7 +142,7 @@ def search_waits_while_the_router_is_unsettled(stage: Stage) -> None:
     assert stage.expect("the request", is_anew).ids == request.ids
 
 
-@extended
+@scenario
 def provider_with_a_request_in_hand_is_pinged(stage: Stage) -> None:
     request = in_hand(stage)
     pings: dict[int, Frame] = {}
@@ -159,20 +159,20 @@ def provider_with_a_request_in_hand_is_pinged(stage: Stage) -> None:
                 is_probe(frame), 0.7)
 
 
-@extended
+@scenario
 def request_goes_to_the_capability_when_its_provider_is_gone(stage: Stage) -> None:
     request = in_hand(stage)
     assert send_anew(stage, UNKNOWN_AGENT).ids == request.ids
     stage.finish(request, BOB)
 
 
-@extended
+@scenario
 def stopped_provider_is_gone(stage: Stage) -> None:
     request = in_hand(stage)
     assert send_anew(stage, NO_PROVIDER).ids == request.ids
 
 
-@extended
+@scenario
 def request_is_repeated_for_a_new_incarnation(stage: Stage) -> None:
     request = in_hand(stage)
     stage.accept(ping(stage), incarnation=INCARNATION + 1)
@@ -180,7 +180,7 @@ def request_is_repeated_for_a_new_incarnation(stage: Stage) -> None:
     stage.finish(request)
 
 
-@extended
+@scenario
 def unreachable_or_silent_provider_keeps_its_request(stage: Stage) -> None:
     request = in_hand(stage)
     for flag in UNREACHABLE, UNSETTLED:
@@ -190,7 +190,7 @@ def unreachable_or_silent_provider_keeps_its_request(stage: Stage) -> None:
     stage.finish(request)
 
 
-@extended
+@scenario
 def provider_whose_lease_has_expired_keeps_its_request(stage: Stage) -> None:
     """The error is the same as after a deregistration, but the router's verdict is "may run"."""
     request = in_hand(stage)
@@ -200,7 +200,7 @@ def provider_whose_lease_has_expired_keeps_its_request(stage: Stage) -> None:
     stage.finish(request)
 
 
-@extended
+@scenario
 def if_silent_repeats_after_2_s(stage: Stage) -> None:
     request = in_hand(stage, "if-silent")
     while not is_anew(again := stage.expect("the request again", lambda frame: (
@@ -213,7 +213,7 @@ def if_silent_repeats_after_2_s(stage: Stage) -> None:
     assert stage.time_of(again) - stage.time_of(request) >= 1.95
 
 
-@extended
+@scenario
 def never_ends_as_not_known_when_the_provider_is_gone(stage: Stage) -> None:
     in_hand(stage, "never")
     assert stage.line(lambda frame: stage.error(frame, UNKNOWN_AGENT)) == "not known"
@@ -230,20 +230,20 @@ def deny_unrepeatable(stage: Stage, incarnation: int) -> None:
     stage.deny(again, ANN, incarnation=incarnation)
 
 
-@extended
+@scenario
 def never_is_sent_anew_if_the_same_incarnation_has_not_seen_it(stage: Stage) -> None:
     deny_unrepeatable(stage, INCARNATION)
     assert stage.expect("the request anew", is_anew).destination == ANN
 
 
-@extended
+@scenario
 def never_is_not_sent_to_a_new_incarnation(stage: Stage) -> None:
     deny_unrepeatable(stage, INCARNATION + 1)
     stage.printed("not known")
     stage.never("the request was sent anew", is_anew, 0)
 
 
-@extended
+@scenario
 def named_conversation_waits_for_its_provider_and_keeps_it(stage: Stage) -> None:
     first = stage.post(OTHER, conversation=5)
     assert (first.destination, first.conversation) == (OTHER, 5)
@@ -273,17 +273,17 @@ def check_conversation_moves(stage: Stage, code: int) -> None:
     assert order_of(third).run != order_of(first).run, "another process needs a new run"
 
 
-@extended
+@scenario
 def conversation_leaves_a_provider_that_drains(stage: Stage) -> None:
     check_conversation_moves(stage, DRAINING)
 
 
-@extended
+@scenario
 def conversation_leaves_a_provider_that_lacks_the_name(stage: Stage) -> None:
     check_conversation_moves(stage, UNKNOWN_CAPABILITY)
 
 
-@extended
+@scenario
 def conversation_stays_at_a_provider_that_is_overloaded(stage: Stage) -> None:
     stage.accept(stage.post(OTHER, conversation=5))
     frame = stage.post(OTHER, conversation=5)
@@ -292,14 +292,14 @@ def conversation_stays_at_a_provider_that_is_overloaded(stage: Stage) -> None:
         assert (frame := stage.copy_of(frame)).destination == ANN
 
 
-@extended
+@scenario
 def caller_adds_the_name_for_a_provider_of_a_pattern(stage: Stage) -> None:
     stage.decline(request := stage.call(), UNKNOWN_CAPABILITY)
     named = stage.expect("the name", lambda frame: is_anew(frame) and name_of(frame))
     assert (named.ids, name_of(named)) == (request.ids, OTHER_NAME.encode())
 
 
-@extended
+@scenario
 def other_refusals_end_a_request_as_not_delivered(stage: Stage) -> None:
     for code in (MALFORMED, UNKNOWN_CAPABILITY):
         stage.check_not_delivered(lambda frame: stage.decline(frame, code))

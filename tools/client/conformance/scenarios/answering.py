@@ -8,7 +8,7 @@ from fields import (
     ACKNOWLEDGE, CANCEL, FAILURE, HEADERS, INFORM, NO_PROVIDER, OVERLOADED, PART, READY, SUPERSEDED,
     TAKEN, TLV_PART, attempt_of, fragment_of, order_of, with_attempt, with_headers)
 from frames import Frame
-from registry import extended
+from registry import scenario
 from stage import ANN, BOB, LONG_MS, Stage
 
 
@@ -23,7 +23,7 @@ def is_part(frame: Frame) -> bool:
     return frame.performative == INFORM and bool(frame.flags & PART)
 
 
-@extended
+@scenario
 def answer_is_repeated_although_a_router_has_the_caller_as_stopped(stage: Stage) -> None:
     request = begin(stage, b"a")
     stage.error(stage.answer_to(request), NO_PROVIDER)
@@ -31,7 +31,7 @@ def answer_is_repeated_although_a_router_has_the_caller_as_stopped(stage: Stage)
     stage.accept(stage.answer_to(request))
 
 
-@extended
+@scenario
 def answer_is_repeated_until_it_is_reported(stage: Stage) -> None:
     request = begin(stage, b"a", lifetime_ms=0)
     first, second = stage.answer_to(request), stage.answer_to(request)
@@ -44,13 +44,13 @@ def answer_is_repeated_until_it_is_reported(stage: Stage) -> None:
     stage.nothing_more_is_printed()
 
 
-@extended
+@scenario
 def failure_has_a_text(stage: Stage) -> None:
     answer = stage.answer_to(begin(stage, b"fail"))
     assert (answer.performative, answer.data) == (FAILURE, b"as ordered")
 
 
-@extended
+@scenario
 def answer_is_not_repeated_after_the_deadline(stage: Stage) -> None:
     request = begin(stage, b"a", lifetime_ms=1_000)
     stage.pause(1.1)
@@ -58,7 +58,7 @@ def answer_is_not_repeated_after_the_deadline(stage: Stage) -> None:
     stage.never("an answer after the deadline", lambda frame: frame.ids == request.ids, 1.1)
 
 
-@extended
+@scenario
 def answer_is_not_repeated_after_a_cancellation(stage: Stage) -> None:
     request = begin(stage, b"a")
     stage.answer_to(request)
@@ -67,14 +67,14 @@ def answer_is_not_repeated_after_a_cancellation(stage: Stage) -> None:
     stage.never("an answer after the cancellation", lambda frame: frame.ids == request.ids, 0.6)
 
 
-@extended
+@scenario
 def provider_learns_of_the_deadline(stage: Stage) -> None:
     request = begin(stage, b"keep", lifetime_ms=1_000)
     stage.printed("given up")
     stage.never("an answer after the deadline", lambda frame: frame.ids == request.ids)
 
 
-@extended
+@scenario
 def provider_learns_of_a_cancellation(stage: Stage) -> None:
     request = begin(stage, b"keep")
     stage.report_of(stage.probe(CANCEL, request))
@@ -82,7 +82,7 @@ def provider_learns_of_a_cancellation(stage: Stage) -> None:
     stage.never("an answer after the cancellation", lambda frame: frame.ids == request.ids)
 
 
-@extended
+@scenario
 def expired_and_cancelled_requests_are_not_begun(stage: Stage) -> None:
     stage.offer()
     call = stage.call(BOB)  # keeps the program busy
@@ -96,7 +96,7 @@ def expired_and_cancelled_requests_are_not_begun(stage: Stage) -> None:
     stage.printed("begun unlimited")
 
 
-@extended
+@scenario
 def request_that_comes_after_its_cancellation_is_not_begun(stage: Stage) -> None:
     stage.offer()
     request = stage.job(b"a")
@@ -105,7 +105,7 @@ def request_that_comes_after_its_cancellation_is_not_begun(stage: Stage) -> None
     stage.nothing_more_is_printed()
 
 
-@extended
+@scenario
 def provider_reads_and_writes_headers(stage: Stage) -> None:
     stage.offer()
     payload = with_headers(b"a", "grün".encode())
@@ -114,7 +114,7 @@ def provider_reads_and_writes_headers(stage: Stage) -> None:
     assert answer.flags & HEADERS and answer.data == payload, answer.data
 
 
-@extended
+@scenario
 def parts_and_the_answer_form_one_run(stage: Stage) -> None:
     request = begin(stage, b"parts 3 1000", PART)
     incarnation = stage.report_of(stage.send(with_attempt(request, 2))).frame.conversation
@@ -133,13 +133,13 @@ def parts_and_the_answer_form_one_run(stage: Stage) -> None:
         [(orders[0].run, step) for step in range(4)], orders
 
 
-@extended
+@scenario
 def parts_are_joined_for_a_request_without_the_flag(stage: Stage) -> None:
     answer = stage.answer_to(begin(stage, b"parts 3 100"))
     assert len(answer.data) == 300 and not any(is_part(frame) for frame in stage.history)
 
 
-@extended
+@scenario
 def provider_waits_while_256_parts_are_on_their_way(stage: Stage) -> None:
     begin(stage, b"parts 300 10", PART)
     stage.expect("a part", is_part)
@@ -148,7 +148,7 @@ def provider_waits_while_256_parts_are_on_their_way(stage: Stage) -> None:
     assert stage.line(stage.accept) == "parts 300"
 
 
-@extended
+@scenario
 def provider_waits_while_1_mib_of_parts_is_on_its_way(stage: Stage) -> None:
     request = begin(stage, b"parts 20 100000", PART)
     assert fragment_of(stage.expect("a part", is_part))[1] > 1
@@ -157,7 +157,7 @@ def provider_waits_while_1_mib_of_parts_is_on_its_way(stage: Stage) -> None:
     assert int(stage.line().split()[1]) <= 11, "more than 1 MiB of parts were accepted"
 
 
-@extended
+@scenario
 def refused_part_is_sent_again_when_the_caller_is_ready(stage: Stage) -> None:
     begin(stage, b"parts 1 10", PART)
     part = stage.expect("a part", is_part)
@@ -172,7 +172,7 @@ def refused_part_is_sent_again_when_the_caller_is_ready(stage: Stage) -> None:
     raise AssertionError("the provider has waited for its timer")
 
 
-@extended
+@scenario
 def part_that_is_refused_as_superseded_cancels_the_request(stage: Stage) -> None:
     begin(stage, b"parts 1000 10", PART)
     stage.decline(stage.expect("a part", is_part), SUPERSEDED)

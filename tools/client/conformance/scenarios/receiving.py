@@ -10,7 +10,7 @@ from fields import (
     UNKNOWN_CAPABILITY, WANT_ERROR, order_tlv, partial_details, with_attempt)
 from frames import PACKED, Frame
 from harness import ECHO
-from registry import extended
+from registry import scenario
 from stage import BOB, WORK_NAME, Stage
 
 NAMED = ((TLV_NAME, WORK_NAME.encode()),)
@@ -33,7 +33,7 @@ def to_id(stage: Stage, request: Frame) -> Frame:
     return request._replace(addressing=0, destination=stage.bench.agent, tlvs=NAMED)
 
 
-@extended
+@scenario
 def each_copy_is_reported_with_its_attempt_and_taken_once(stage: Stage) -> None:
     message = stage.compose(b"note once")
     incarnations = set()
@@ -46,7 +46,7 @@ def each_copy_is_reported_with_its_attempt_and_taken_once(stage: Stage) -> None:
     stage.nothing_more_is_printed()
 
 
-@extended
+@scenario
 def message_is_identified_by_source_conversation_and_id(stage: Stage) -> None:
     first = stage.say(b"note 1")
     stage.send(first._replace(source=BOB, data=b"note 2"))
@@ -54,14 +54,14 @@ def message_is_identified_by_source_conversation_and_id(stage: Stage) -> None:
     stage.printed("note 1", "note 2", "note 3")
 
 
-@extended
+@scenario
 def reports_leave_before_the_deregistration(stage: Stage) -> None:
     end = stage.say(b"end")
     stage.expect("a deregistration", lambda frame: frame.type == DEREGISTER)
     assert end.ids in [report.ids for report in stage.reports]
 
 
-@extended
+@scenario
 def closing_client_delivers_its_messages_and_refuses_new_ones(stage: Stage) -> None:
     message = stage.post(BOB)
     stage.order("end")
@@ -75,7 +75,7 @@ def closing_client_delivers_its_messages_and_refuses_new_ones(stage: Stage) -> N
     stage.expect("a deregistration", lambda frame: frame.type == DEREGISTER)
 
 
-@extended
+@scenario
 def early_messages_are_held_until_their_turn(stage: Stage) -> None:
     for number in (6, 5):
         assert stage.report_of(numbered(stage, number, 4)).state == HELD
@@ -88,7 +88,7 @@ def early_messages_are_held_until_their_turn(stage: Stage) -> None:
                    lambda other: other.details == struct.pack("!II", 7, 7))
 
 
-@extended
+@scenario
 def floor_closes_a_gap_and_late_messages_are_dropped(stage: Stage) -> None:
     numbered(stage, 1, 1)
     stage.report_of(numbered(stage, 3, 2), HELD)
@@ -98,7 +98,7 @@ def floor_closes_a_gap_and_late_messages_are_dropped(stage: Stage) -> None:
     stage.nothing_more_is_printed()
 
 
-@extended
+@scenario
 def numbers_wrap_around(stage: Stage) -> None:
     last = 2**32 - 1
     stage.report_of(numbered(stage, 0, last), HELD)
@@ -106,21 +106,21 @@ def numbers_wrap_around(stage: Stage) -> None:
     stage.printed(f"note {last}", "note 0")
 
 
-@extended
+@scenario
 def new_run_begins_at_its_floor(stage: Stage) -> None:
     numbered(stage, 50, 50)
     assert stage.report_of(numbered(stage, 3, 3, run=8)).details == struct.pack("!II", 8, 4)
     stage.printed("note 50", "note 3")
 
 
-@extended
+@scenario
 def conversations_do_not_wait_for_each_other(stage: Stage) -> None:
     stage.report_of(numbered(stage, 2, 1), HELD)
     numbered(stage, 9, 9, run=8, conversation=89)
     stage.printed("note 9")
 
 
-@extended
+@scenario
 def pack_has_one_number_in_its_order(stage: Stage) -> None:
     stage.say(b"\0\6note a\0\6note b", PACKED, tlvs=(order_tlv(7, 1, 1),))
     stage.message += 1
@@ -128,7 +128,7 @@ def pack_has_one_number_in_its_order(stage: Stage) -> None:
     stage.printed("note a", "note b", "note 2")
 
 
-@extended
+@scenario
 def short_message_does_not_pass_a_long_one(stage: Stage) -> None:
     long = stage.compose(b"note long", tlvs=(order_tlv(7, 1, 1),))
     send_fragment(stage, long, 0, 2)
@@ -137,7 +137,7 @@ def short_message_does_not_pass_a_long_one(stage: Stage) -> None:
     stage.printed("note long", "note 2")
 
 
-@extended
+@scenario
 def partial_report_has_a_bit_for_each_fragment(stage: Stage) -> None:
     message, arrived = stage.compose(b"note whole"), {*range(10), 11, 12, 17}
     for index in sorted(arrived):
@@ -150,13 +150,13 @@ def partial_report_has_a_bit_for_each_fragment(stage: Stage) -> None:
     stage.printed("note whole")
 
 
-@extended
+@scenario
 def message_over_10_mib_is_refused(stage: Stage) -> None:
     report = stage.report_of(send_fragment(stage, stage.compose(b""), 0, 11_000))
     assert (report.state, report.details) == (REFUSED, bytes((TOO_LARGE,))), report[1:4]
 
 
-@extended
+@scenario
 def room_is_reserved_for_whole_messages(stage: Stage) -> None:
     firsts = [send_fragment(stage, stage.compose(b""), 0, 10_000) for _ in range(7)]
     reports = [stage.report_of(first) for first in firsts]
@@ -170,7 +170,7 @@ def room_is_reserved_for_whole_messages(stage: Stage) -> None:
     stage.printed("note short")
 
 
-@extended
+@scenario
 def early_messages_get_half_of_the_room(stage: Stage) -> None:
     firsts = [send_fragment(stage, stage.compose(b"", tlvs=(order_tlv(7, number, 1),)), 0, 10_000)
               for number in (2, 3, 4, 5, 1)]
@@ -178,7 +178,7 @@ def early_messages_get_half_of_the_room(stage: Stage) -> None:
     assert states == [PARTIAL] * 3 + [REFUSED, PARTIAL], states
 
 
-@extended
+@scenario
 def ping_is_reported_and_hidden_from_the_program(stage: Stage) -> None:
     stage.offer()
     assert stage.report_of(stage.say(b"", PROBE, performative=INFORM)).state == TAKEN
@@ -187,7 +187,7 @@ def ping_is_reported_and_hidden_from_the_program(stage: Stage) -> None:
     stage.nothing_more_is_printed()
 
 
-@extended
+@scenario
 def repeated_request_is_not_seen_and_then_taken_only_by_id(stage: Stage) -> None:
     stage.offer()
     request = stage.job(b"a")
@@ -199,7 +199,7 @@ def repeated_request_is_not_seen_and_then_taken_only_by_id(stage: Stage) -> None
     stage.printed("begun a")
 
 
-@extended
+@scenario
 def not_seen_tells_the_age_of_the_registration(stage: Stage) -> None:
     def age_ms() -> int:
         report = stage.report_of(stage.send(stage.job(b"a", REPEATED)), NOT_SEEN)
@@ -212,7 +212,7 @@ def not_seen_tells_the_age_of_the_registration(stage: Stage) -> None:
     assert age_ms() < before, "the registration has changed"
 
 
-@extended
+@scenario
 def repeated_request_is_reported_by_the_provider_that_has_it(stage: Stage) -> None:
     stage.offer()
     request = stage.send(stage.job(b"keep"))
@@ -224,7 +224,7 @@ def repeated_request_is_reported_by_the_provider_that_has_it(stage: Stage) -> No
     assert stage.report_of(request).state == TAKEN
 
 
-@extended
+@scenario
 def question_for_an_unknown_request_bars_its_late_copy(stage: Stage) -> None:
     stage.offer()
     request = stage.job(b"a")
@@ -235,7 +235,7 @@ def question_for_an_unknown_request_bars_its_late_copy(stage: Stage) -> None:
     stage.printed("begun a")
 
 
-@extended
+@scenario
 def withdrawn_offer_is_refused_as_draining(stage: Stage) -> None:
     stage.offer()
     stage.order(f"withdraw {WORK_NAME}")
@@ -248,13 +248,13 @@ def withdrawn_offer_is_refused_as_draining(stage: Stage) -> None:
     assert (report.state, report.details) == (REFUSED, bytes((DRAINING,))), report[1:4]
 
 
-@extended
+@scenario
 def name_that_is_not_offered_is_refused(stage: Stage) -> None:
     report = stage.report_of(stage.send(to_id(stage, stage.job(b"a"))))
     assert (report.state, report.details) == (REFUSED, bytes((UNKNOWN_CAPABILITY,))), report[1:4]
 
 
-@extended
+@scenario
 def provider_of_a_pattern_asks_for_the_name(stage: Stage) -> None:
     stage.offer("conformance/w*")
     request = stage.send(stage.job(b"a"))
@@ -264,7 +264,7 @@ def provider_of_a_pattern_asks_for_the_name(stage: Stage) -> None:
     stage.printed("begun a")
 
 
-@extended
+@scenario
 def fragments_are_reassembled_in_any_order(stage: Stage) -> None:
     data = bytes(index * 7 % 251 for index in range(20_000))
     request = stage.job(data)._replace(destination=ECHO)
@@ -273,7 +273,7 @@ def fragments_are_reassembled_in_any_order(stage: Stage) -> None:
     assert stage.collect(stage.answer_to(request)) == data
 
 
-@extended
+@scenario
 def garbage_is_ignored(stage: Stage) -> None:
     good = stage.compose(b"note bad")
     whole = good.encode()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from fields import PARTIAL, attempt_of, fragment_of, partial_details
 from frames import Frame
-from registry import extended
+from registry import scenario
 from stage import ANN, BOB, EVE, Stage
 
 
@@ -17,7 +17,7 @@ def flight_of(stage: Stage, first: Frame, since: int) -> tuple[list[Frame], Fram
             if frame.ids == first.ids and fragment_of(frame)[0]], copy
 
 
-@extended
+@scenario
 def window_shrinks_after_heavy_loss_but_not_below_4(stage: Stage) -> None:
     first = stage.post(ANN, 1_000_000)
     arrived, since = {0}, 0
@@ -33,7 +33,7 @@ def window_shrinks_after_heavy_loss_but_not_below_4(stage: Stage) -> None:
     assert 4 <= max(sizes[-4:]) <= 8, f"the window does not end at 4: {sizes}"
 
 
-@extended
+@scenario
 def frames_are_paced_at_a_long_round_trip(stage: Stage) -> None:
     for to in ANN, BOB, EVE:  # if the suite is very late, timeouts leave a small window
         measured = stage.post(to, 2_000)  # its second fragment is not repeated, so it is a sample

@@ -2,10 +2,10 @@
 """Scenarios in which the client is a provider with one slot, and gives queued requests back."""
 from __future__ import annotations
 
-from extended_answering import begin
 from fields import CANCEL, INFORM, PROBE, REPEATED, TAKEN, TLV_NAME, with_attempt
 from frames import Frame
-from registry import extended, with_one_slot
+from registry import scenario, with_one_slot
+from scenarios.answering import begin
 from signals import (
     CLOSED, FIND_SLOT, FREE, FULL, HANDS_OVER, IS_DRAINING, NONE_QUEUED, NOT_RECALLED, RECALL,
     RECALLED, RECALL_DONE, Signal, signal_of)
@@ -64,7 +64,7 @@ def release(stage: Stage, running: Frame) -> None:
     stage.printed("given up")
 
 
-@extended
+@scenario
 @with_one_slot
 def pool_queue_status_names_the_oldest_queued_request(stage: Stage) -> None:
     begin(stage, b"keep")
@@ -76,7 +76,7 @@ def pool_queue_status_names_the_oldest_queued_request(stage: Stage) -> None:
     stage.take("an empty queue", stage.acks, lambda frame: frame.message == NONE_QUEUED)
 
 
-@extended
+@scenario
 @with_one_slot
 def pool_provider_is_full_then_free_then_closed(stage: Stage) -> None:
     running = begin(stage, b"keep")
@@ -88,7 +88,7 @@ def pool_provider_is_full_then_free_then_closed(stage: Stage) -> None:
     assert find_slot(stage).kind == CLOSED
 
 
-@extended
+@scenario
 @with_one_slot
 def pool_failing_provider_is_closed_until_it_succeeds(stage: Stage) -> None:
     stage.offer()
@@ -99,7 +99,7 @@ def pool_failing_provider_is_closed_until_it_succeeds(stage: Stage) -> None:
     wait_for_free_slot(stage)
 
 
-@extended
+@scenario
 def pool_provider_announces_a_drain_and_a_handover(stage: Stage) -> None:
     stage.offer()
     for order, flags in ("drain", IS_DRAINING), ("hand-over", IS_DRAINING | HANDS_OVER):
@@ -109,7 +109,7 @@ def pool_provider_announces_a_drain_and_a_handover(stage: Stage) -> None:
         assert find_slot(stage).kind == CLOSED
 
 
-@extended
+@scenario
 @with_one_slot
 def pool_recalled_request_never_starts(stage: Stage) -> None:
     running, request = begin(stage, b"keep"), enqueue(stage, b"recalled")
@@ -124,7 +124,7 @@ def pool_recalled_request_never_starts(stage: Stage) -> None:
     stage.never("a reply to a recalled request", lambda frame: frame.ids == request.ids)
 
 
-@extended
+@scenario
 @with_one_slot
 def pool_started_request_is_not_recalled(stage: Stage) -> None:
     finished = begin(stage, b"a")
@@ -134,7 +134,7 @@ def pool_started_request_is_not_recalled(stage: Stage) -> None:
     assert [recall(stage, finished), recall(stage, running)] == [NOT_RECALLED, NOT_RECALLED]
 
 
-@extended
+@scenario
 @with_one_slot
 def pool_recall_for_another_incarnation_is_ignored(stage: Stage) -> None:
     running, request = begin(stage, b"keep"), enqueue(stage, b"a")
@@ -144,7 +144,7 @@ def pool_recall_for_another_incarnation_is_ignored(stage: Stage) -> None:
     assert not any(signal_of(frame).kind for frame in stage.acks)
 
 
-@extended
+@scenario
 @with_one_slot
 def pool_former_provider_accepts_the_request_again(stage: Stage) -> None:
     running, request = begin(stage, b"keep"), enqueue(stage, b"a")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from fields import DRAINING, MESSAGE, REPEATED, UNKNOWN_AGENT, is_probe, is_request, name_of
 from frames import Frame
 from harness import ACK_FLAGS, INCARNATION
-from registry import extended
+from registry import scenario
 from signals import (
     CLOSED, FIND_SLOT, FREE, FULL, HANDS_OVER, IS_DRAINING, NONE_QUEUED, NOT_RECALLED, RECALL,
     RECALLED, RECALL_DONE, signal_of)
@@ -96,7 +96,7 @@ class Pool:
         self.stage.finish(self.request, self.holder)
 
 
-@extended
+@scenario
 def pool_moves_are_not_retries(stage: Stage) -> None:
     pool = Pool(stage, "never")
     for target in BOB, EVE, ANN, BOB:
@@ -107,7 +107,7 @@ def pool_moves_are_not_retries(stage: Stage) -> None:
     pool.finish()
 
 
-@extended
+@scenario
 def pool_is_probed_only_for_queued_standalone_requests(stage: Stage) -> None:
     for conversation, is_queued in (0, False), (7, True):
         pool = Pool(stage, conversation=conversation, is_queued=is_queued)
@@ -115,7 +115,7 @@ def pool_is_probed_only_for_queued_standalone_requests(stage: Stage) -> None:
         pool.finish()
 
 
-@extended
+@scenario
 def pool_probes_back_off_without_a_free_slot(stage: Stage) -> None:
     pool, probes = Pool(stage), []
     for kind in (FULL, CLOSED) * 9:
@@ -127,7 +127,7 @@ def pool_probes_back_off_without_a_free_slot(stage: Stage) -> None:
     pool.finish()
 
 
-@extended
+@scenario
 def pool_taken_does_not_mean_free(stage: Stage) -> None:
     pool = Pool(stage)
     for _ in range(3):
@@ -136,7 +136,7 @@ def pool_taken_does_not_mean_free(stage: Stage) -> None:
     pool.finish()
 
 
-@extended
+@scenario
 def pool_request_moves_only_after_its_provider_has_confirmed(stage: Stage) -> None:
     pool = Pool(stage)
     recall = pool.recall_for(BOB)
@@ -150,7 +150,7 @@ def pool_request_moves_only_after_its_provider_has_confirmed(stage: Stage) -> No
     pool.finish()
 
 
-@extended
+@scenario
 def pool_request_stays_if_it_is_not_recalled(stage: Stage) -> None:
     pool = Pool(stage)
     pool.respond(pool.recall_for(BOB), NOT_RECALLED, ANN)
@@ -158,7 +158,7 @@ def pool_request_stays_if_it_is_not_recalled(stage: Stage) -> None:
     pool.finish()
 
 
-@extended
+@scenario
 def pool_late_frames_of_an_earlier_move_are_ignored(stage: Stage) -> None:
     pool = Pool(stage)
     first, first_recall = pool.request, pool.move_to(BOB)
@@ -171,7 +171,7 @@ def pool_late_frames_of_an_earlier_move_are_ignored(stage: Stage) -> None:
     pool.finish()
 
 
-@extended
+@scenario
 def pool_request_returns_to_its_former_provider_if_the_new_one_dies(stage: Stage) -> None:
     pool = Pool(stage)
     first = pool.request
@@ -183,14 +183,14 @@ def pool_request_returns_to_its_former_provider_if_the_new_one_dies(stage: Stage
     stage.finish(frame, ANN)
 
 
-@extended
+@scenario
 def pool_request_leaves_a_draining_provider_for_a_full_one(stage: Stage) -> None:
     pool = Pool(stage, flags=IS_DRAINING)
     pool.move_to(BOB, FULL)
     pool.finish()
 
 
-@extended
+@scenario
 def pool_turn_keeps_its_ids_in_a_handover(stage: Stage) -> None:
     pool = Pool(stage, conversation=7, flags=IS_DRAINING | HANDS_OVER)
     first = pool.request

@@ -6,11 +6,11 @@ import struct
 
 from fields import (
     ACKNOWLEDGE, CANCEL, FAILURE, HEADERS, INFORM, MESSAGE, OVERLOADED, PART, READY, REFUSED,
-    REPEATED, REPORT, SUPERSEDED, TAKEN, TLV_PART, UNKNOWN_AGENT, WANT_ERROR, attempt_of, is_probe,
+    REPEATED, SUPERSEDED, TAKEN, TLV_PART, UNKNOWN_AGENT, WANT_ERROR, attempt_of, is_probe,
     is_request, name_of, order_tlv, probe_data, with_attempt, with_headers)
-from frames import REPORT_HEAD, Frame
+from frames import Frame
 from harness import INCARNATION
-from registry import extended
+from registry import scenario
 from stage import ANN, EVE, LONG_MS, OTHER, OTHER_NAME, Stage
 
 
@@ -32,12 +32,7 @@ def send_part(stage: Stage, request: Frame, number: int, size: int = 0) -> Frame
                            (TLV_PART, struct.pack("!QI", request.message, INCARNATION))))
 
 
-def report_as_basic(stage: Stage, frame: Frame) -> None:
-    stage.send(Frame(MESSAGE, 0, 0, REPORT, frame.source, ANN,
-                     data=REPORT_HEAD.pack(*frame.ids, 1, 1, 0, 0)))
-
-
-@extended
+@scenario
 def request_has_flags_and_ids_of_its_own(stage: Stage) -> None:
     requests = []
     for _ in range(2):
@@ -52,13 +47,13 @@ def request_has_flags_and_ids_of_its_own(stage: Stage) -> None:
     assert abs(second.message - first.message) > 2**16, "the message ids can be guessed"
 
 
-@extended
+@scenario
 def failure_reaches_the_caller(stage: Stage) -> None:
     stage.answer(stage.call(), b"why", performative=FAILURE)
     stage.printed("failed why")
 
 
-@extended
+@scenario
 def lifetime_is_the_time_that_the_caller_still_waits(stage: Stage) -> None:
     first = stage.call(ANN)
     later = [stage.copy_of(first) for _ in range(3)][-1]
@@ -66,7 +61,7 @@ def lifetime_is_the_time_that_the_caller_still_waits(stage: Stage) -> None:
     assert 0 < later.lifetime < first.lifetime - 200, (first.lifetime, later.lifetime)
 
 
-@extended
+@scenario
 def call_ends_by_its_timeout_as_not_known(stage: Stage) -> None:
     request = stage.call(ms=500)
     stage.accept(request)
@@ -75,7 +70,7 @@ def call_ends_by_its_timeout_as_not_known(stage: Stage) -> None:
     stage.nothing_more_is_printed()
 
 
-@extended
+@scenario
 def caller_reads_parts_in_order(stage: Stage) -> None:
     request = open_stream(stage, 100)
     stage.answer(request, b"", tlvs=(order_tlv(7, 3, 0),))
@@ -85,7 +80,7 @@ def caller_reads_parts_in_order(stage: Stage) -> None:
     stage.printed("part 1", "part 2", "complete")
 
 
-@extended
+@scenario
 def caller_keeps_256_parts_and_says_when_it_is_ready(stage: Stage) -> None:
     request = open_stream(stage, 1_000)
     for number in range(1, 300):
@@ -100,7 +95,7 @@ def caller_keeps_256_parts_and_says_when_it_is_ready(stage: Stage) -> None:
     stage.printed(*(f"part {number}" for number in range(1, 258)))
 
 
-@extended
+@scenario
 def caller_cancels_and_refuses_later_parts(stage: Stage) -> None:
     request = open_stream(stage, 1)
     stage.order("go")
@@ -113,7 +108,7 @@ def caller_cancels_and_refuses_later_parts(stage: Stage) -> None:
     assert (report.state, report.details) == (REFUSED, bytes((SUPERSEDED,))), report[1:4]
 
 
-@extended
+@scenario
 def request_is_not_repeated_after_a_part(stage: Stage) -> None:
     open_stream(stage, 100)
     stage.forget()
@@ -126,7 +121,7 @@ def request_is_not_repeated_after_a_part(stage: Stage) -> None:
     assert stage.line(respond) == "not known"
 
 
-@extended
+@scenario
 def headers_follow_a_probe_that_finds_the_provider(stage: Stage) -> None:
     stage.begin_call(how="headers")
     probe = stage.expect("a probe", lambda frame: frame.type == MESSAGE)
@@ -141,35 +136,7 @@ def headers_follow_a_probe_that_finds_the_provider(stage: Stage) -> None:
     stage.printed("answer done back")
 
 
-@extended
-def basic_provider_gets_no_headers_and_no_request_by_its_id(stage: Stage) -> None:
-    stage.begin_call(how="headers")
-    report_as_basic(stage, stage.expect("a probe", is_probe))
-    request = stage.expect("the request", is_request)
-    assert (request.destination, request.data) == (OTHER, bytes(10))
-    assert not request.flags & HEADERS
-
-
-@extended
-def conversation_with_a_basic_provider_stays_at_the_capability(stage: Stage) -> None:
-    for _ in range(2):
-        message = stage.post(OTHER, conversation=5)
-        assert message.destination == OTHER
-        report_as_basic(stage, message)
-        stage.order("flush")
-        stage.printed("delivered")
-
-
-@extended
-def never_is_not_repeated_to_a_basic_provider(stage: Stage) -> None:
-    stage.begin_call(how="never")
-    report_as_basic(stage, stage.expect("a probe", is_probe))
-    request = stage.expect("the request", is_request)
-    stage.never("a basic provider would take this copy", is_request, 0.5)
-    stage.finish(request)
-
-
-@extended
+@scenario
 def only_the_agent_that_was_asked_answers(stage: Stage) -> None:
     request = stage.call(ANN)
     stage.answer(request, b"wrong", source=EVE)

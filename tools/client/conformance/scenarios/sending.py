@@ -7,7 +7,7 @@ from fields import (
     name_of, order_of, partial_details, with_attempt)
 from frames import Frame
 from harness import INCARNATION
-from registry import extended
+from registry import scenario
 from stage import ANN, BOB, OTHER, OTHER_NAME, Stage
 
 
@@ -27,7 +27,7 @@ def report_fragments(stage: Stage, first: Frame, arrived: set[int]) -> None:
     stage.report(first, PARTIAL, partial_details(fragment_of(first)[1], arrived))
 
 
-@extended
+@scenario
 def messages_to_an_id_are_numbered_above_a_floor(stage: Stage) -> None:
     first, second = stage.post(), stage.post()
     run, number, floor = order_of(first)
@@ -37,14 +37,14 @@ def messages_to_an_id_are_numbered_above_a_floor(stage: Stage) -> None:
     assert order_of(stage.post()) == (run, (number + 2) % 2**32, (number + 1) % 2**32)
 
 
-@extended
+@scenario
 def report_of_a_number_takes_all_before_it(stage: Stage) -> None:
     stage.accept([stage.post() for _ in range(3)][-1])
     stage.order("flush")
     stage.printed("delivered")
 
 
-@extended
+@scenario
 def held_message_is_repeated_only_as_the_first_open_one(stage: Stage) -> None:
     first, second = stage.post(), stage.post()
     stage.report(second, HELD)
@@ -57,7 +57,7 @@ def held_message_is_repeated_only_as_the_first_open_one(stage: Stage) -> None:
     assert order_of(again).floor == order_of(second).number, "the floor has left a gap"
 
 
-@extended
+@scenario
 def new_incarnation_learns_from_the_floor_where_to_begin(stage: Stage) -> None:
     stage.accept(stage.post())
     stage.accept(stage.post(), incarnation=INCARNATION + 1)
@@ -65,7 +65,7 @@ def new_incarnation_learns_from_the_floor_where_to_begin(stage: Stage) -> None:
     assert order.floor == order.number, "it would wait for messages that are taken"
 
 
-@extended
+@scenario
 def held_message_goes_to_a_new_incarnation_in_a_new_run(stage: Stage) -> None:
     first, second = stage.post(), stage.post()
     stage.report(second, HELD)
@@ -75,7 +75,7 @@ def held_message_goes_to_a_new_incarnation_in_a_new_run(stage: Stage) -> None:
             frame.ids == old.ids and order_of(frame).run != order_of(old).run))
 
 
-@extended
+@scenario
 def timeouts_back_off_and_attempts_count_in_turn(stage: Stage) -> None:
     first = stage.post()
     copies = [first, *(stage.copy_of(first) for _ in range(7))]
@@ -89,7 +89,7 @@ def timeouts_back_off_and_attempts_count_in_turn(stage: Stage) -> None:
     assert min(waits[-2:]) < 2.0, f"the wait doubles beyond 1 s: {shown}"
 
 
-@extended
+@scenario
 def timeout_repeats_the_message_of_the_oldest_frame(stage: Stage) -> None:
     posted = [stage.post() for _ in range(3)]
     ids = [frame.ids for frame in posted]
@@ -100,7 +100,7 @@ def timeout_repeats_the_message_of_the_oldest_frame(stage: Stage) -> None:
     assert {frame.ids for frame in copies} == set(ids), "they do not take turns"
 
 
-@extended
+@scenario
 def first_window_has_32_fragments_and_the_rest_goes_to_the_provider(stage: Stage) -> None:
     first = first_window(stage, OTHER, 100_000)
     stage.copy_of(first)
@@ -117,7 +117,7 @@ def first_window_has_32_fragments_and_the_rest_goes_to_the_provider(stage: Stage
         {(ANN, OTHER_NAME.encode())}
 
 
-@extended
+@scenario
 def window_is_shared_and_at_most_doubles(stage: Stage) -> None:
     first = first_window(stage, ANN, 1_000_000)
     stage.begin_post(ANN, 1_000, conversation=5)
@@ -129,7 +129,7 @@ def window_is_shared_and_at_most_doubles(stage: Stage) -> None:
     assert len(sent_fragments(stage)) <= 32 + 64, "the window has more than doubled"
 
 
-@extended
+@scenario
 def fragment_is_lost_when_three_later_ones_are_reported(stage: Stage) -> None:
     first = first_window(stage, ANN, 100_000)
     stage.frames.clear()
@@ -141,7 +141,7 @@ def fragment_is_lost_when_three_later_ones_are_reported(stage: Stage) -> None:
                 lambda frame: 0 < fragment_of(frame)[0] < 32, 0.1)
 
 
-@extended
+@scenario
 def fragment_is_lost_some_time_after_a_later_one_is_reported(stage: Stage) -> None:
     first = stage.post(ANN, 5_000)
     stage.expect("the last fragment", lambda frame: fragment_of(frame) == (3, 4))
@@ -150,7 +150,7 @@ def fragment_is_lost_some_time_after_a_later_one_is_reported(stage: Stage) -> No
     stage.expect("the missing fragment", lambda frame: fragment_of(frame)[0] == 2)
 
 
-@extended
+@scenario
 def lost_last_fragment_is_found_by_repeating_the_first(stage: Stage) -> None:
     first = stage.post(ANN, 5_000)
     stage.expect("the last fragment", lambda frame: fragment_of(frame) == (3, 4))
@@ -162,7 +162,7 @@ def lost_last_fragment_is_found_by_repeating_the_first(stage: Stage) -> None:
     assert fragment_of(frame)[0] == 3
 
 
-@extended
+@scenario
 def only_the_first_fragment_follows_a_refusal(stage: Stage) -> None:
     frame = first_window(stage, ANN, 100_000)
     stage.frames.clear()
@@ -173,7 +173,7 @@ def only_the_first_fragment_follows_a_refusal(stage: Stage) -> None:
     stage.expect("the second fragment again", lambda frame: fragment_of(frame)[0] == 1)
 
 
-@extended
+@scenario
 def slow_provider_does_not_make_its_message_lost(stage: Stage) -> None:
     slow = stage.post(OTHER)
     for _ in range(4):

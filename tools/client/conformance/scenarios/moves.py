@@ -2,13 +2,13 @@
 """Scenarios in which a router refuses a running client, is cut off, or is well again."""
 from __future__ import annotations
 
-from extended_errors import unanswered_heartbeat
-from extended_routers import shut_down
 from fields import (
     COOKIE, HEARTBEAT, ID_TAKEN, OVERLOADED, REGISTER, SHUTS_DOWN, UNAUTHORISED, UNREACHABLE)
 from frames import Frame
 from harness import ROUTER, router_ack
-from registry import extended
+from registry import scenario
+from scenarios.errors import unanswered_heartbeat
+from scenarios.routers import shut_down
 from stage import Stage
 
 HELLO, TLV_CONDITION = 23, 49
@@ -36,7 +36,7 @@ def is_register(frame: Frame) -> bool:
     return frame.type == REGISTER
 
 
-@extended
+@scenario
 def running_client_that_all_routers_refuse_goes_on_asking(stage: Stage) -> None:
     stage.error(register_after_loss(stage), UNAUTHORISED)
     refused = request_at(stage, REGISTER, 1)
@@ -47,7 +47,7 @@ def running_client_that_all_routers_refuse_goes_on_asking(stage: Stage) -> None:
     assert stage.time_of(again) > stage.time_of(refused) + 1.0, "it makes no pause"
 
 
-@extended
+@scenario
 def router_that_stays_overloaded_is_left(stage: Stage) -> None:
     register = register_after_loss(stage)
     while stage.router_of(register) == 0:
@@ -56,7 +56,7 @@ def router_that_stays_overloaded_is_left(stage: Stage) -> None:
         assert len(stage.history) < 100, "it stays"
 
 
-@extended
+@scenario
 def router_that_is_cut_off_is_left_only_for_one_that_is_not(stage: Stage) -> None:
     for condition in (CUT_OFF, NO_MOVES):
         assert not any(map(is_register, stage.frames)), "it moves to a router that is cut off"
@@ -68,7 +68,7 @@ def router_that_is_cut_off_is_left_only_for_one_that_is_not(stage: Stage) -> Non
     request_at(stage, REGISTER, 1)
 
 
-@extended
+@scenario
 def first_router_gets_the_client_back_when_it_is_well(stage: Stage) -> None:
     shut_down(stage)
     stage.silent = False

@@ -11,11 +11,11 @@ import statistics
 import time
 from collections.abc import Iterator, Sequence
 
-from extended_receiving import send_fragment
 from fields import PARTIAL, RECORD, Report, partial_details
 from frames import Frame
 from harness import ECHO
-from registry import extended
+from registry import scenario
+from scenarios.receiving import send_fragment
 from stage import Stage
 
 TRIES = 40
@@ -50,7 +50,7 @@ def is_reported_without_a_wait(stage: Stage, indexes: Sequence[int]) -> bool:
     return waited_us < 500
 
 
-@extended
+@scenario
 def reports_for_one_agent_leave_together(stage: Stage) -> None:
     for _ in range(TRIES):
         with at_once(stage):
@@ -60,7 +60,7 @@ def reports_for_one_agent_leave_together(stage: Stage) -> None:
     raise AssertionError("eight reports never shared a frame")
 
 
-@extended
+@scenario
 def reports_are_replaced_by_quick_answers(stage: Stage) -> None:
     for _ in range(TRIES):
         request = stage.send(stage.job(b"a")._replace(destination=ECHO))
@@ -71,7 +71,7 @@ def reports_are_replaced_by_quick_answers(stage: Stage) -> None:
     raise AssertionError("each request was reported besides its answer")
 
 
-@extended
+@scenario
 def reports_of_fragments_wait_for_eight_or_a_gap(stage: Stage) -> None:
     message, waits = stage.compose(b""), []
     for index in range(7):

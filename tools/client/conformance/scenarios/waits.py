@@ -9,7 +9,7 @@ from collections.abc import Callable
 
 from fields import OVERLOADED, UNKNOWN_AGENT
 from frames import Frame
-from registry import extended
+from registry import scenario
 from stage import ANN, Stage
 
 
@@ -26,17 +26,17 @@ def check_longest_wait(stage: Stage, refuse: Callable[[Frame], None]) -> None:
         waits.append(round(stage.time_of(copy) - refused_at, 3))
 
 
-@extended
+@scenario
 def wait_after_errors_has_jitter_and_a_limit(stage: Stage) -> None:
     check_longest_wait(stage, lambda frame: stage.error(frame, OVERLOADED))
 
 
-@extended
+@scenario
 def wait_after_refusals_has_jitter_and_a_limit(stage: Stage) -> None:
     check_longest_wait(stage, lambda frame: stage.decline(frame, OVERLOADED))
 
 
-@extended
+@scenario
 def wait_after_timeouts_has_jitter(stage: Stage) -> None:
     copy = stage.post()
     for step in range(12):
@@ -47,7 +47,7 @@ def wait_after_timeouts_has_jitter(stage: Stage) -> None:
     raise AssertionError("no wait was cut by a random part")
 
 
-@extended
+@scenario
 def wait_for_an_absent_destination_is_short(stage: Stage) -> None:
     assert any(stage.check_not_delivered(lambda frame: stage.error(frame, UNKNOWN_AGENT)) < 1.0
                for _ in range(4)), "each call took more than a second"
