@@ -151,7 +151,8 @@ def test_secrets_rotate_without_a_lost_message_and_appear_nowhere(lab):
 @pytest.mark.parametrize("mode, text, cause", [
     (0o644, SECRET.encode(), "other users have access"),
     (0o600, b"hunter2", "line 1 is not a valid secret"),
-    (0o600, SECRET.encode("utf-16"), "UTF-16"), (0o600, b"# none\n", "has 0 secrets")],
+    (0o600, SECRET.encode("utf-16"), "line 1 is not printable UTF-8"),
+    (0o600, b"# none\n", "has 0 secrets")],
     ids=["mode", "short", "utf16", "empty"])
 @pytest.mark.sampled
 def test_check_reload_and_start_refuse_a_bad_secret_file_alike(lab, mode, text, cause):
