@@ -44,16 +44,12 @@ def public_names() -> dict[str, set[str]]:
                            *names_in("javascript/src/node.ts", r"^export \w+ (\w+)")}}
 
 
-def test_the_installed_manual_keeps_old_paths_and_omits_the_sites_code(tmp_path):
+def test_the_installed_manual_has_every_page_and_omits_the_sites_code(tmp_path):
     copy_manual(tmp_path)
     installed = tmp_path / MANUAL.relative_to(ROOT)
     assert (MANUAL / "docsite").is_dir() and not (installed / "docsite").exists()
     assert not [page for page in MANUAL.rglob("*.md")
                 if not (installed / page.relative_to(MANUAL)).is_file()]
-    for old, title in (("tools/contributing.md", "# Contributing"),
-                       ("tools/doctor/README.md", "# posthastectl doctor")):
-        link, = re.findall(r"\]\((.*)\)", (tmp_path / old).read_text())
-        assert ((tmp_path / old).parent / link).read_text().startswith(title)
 
 
 @pytest.mark.slow

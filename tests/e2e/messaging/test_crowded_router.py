@@ -5,11 +5,11 @@ import struct
 
 import pytest
 
+from frames import Frame
 from lab import clock
 from lab.laboratory import client
 from lab.namespaces import wait_until
 from testkit.agents.driver import PATIENCE, Agent
-from testkit.c_programs import suite
 
 LANGUAGES = ("python", "c")
 LEASE_MS = 30_000  # the default
@@ -92,10 +92,10 @@ def test_opening_ends_by_its_timeout_and_names_the_full_router(hosts):
                 datagram, origin = router.recvfrom(2_000)
             except TimeoutError:
                 return all(agent.process.poll() for agent in agents)
-            request = suite.Frame.decode(datagram)
-            error = suite.Frame(client.ERROR, OVERLOADED, 0, EXTENDED, request.source,
-                                request.destination, *request.ids,
-                                data=struct.pack("!BBIBBB", TLV_RETRY, 4, 20_000, 5, 1, OVERLOADED))
+            request = Frame.decode(datagram)
+            error = Frame(client.ERROR, OVERLOADED, 0, EXTENDED, request.source,
+                          request.destination, *request.ids,
+                          data=struct.pack("!BBIBBB", TLV_RETRY, 4, 20_000, 5, 1, OVERLOADED))
             router.sendto(error.encode(), origin)
             return False
         wait_until(have_ended, PATIENCE, "both agents have given up", pause=0)
