@@ -104,7 +104,7 @@ def test_requests_of_a_basic_caller_count(pool, slots, gauges):
     replica = pool.add(slots)
     receive = replica.core.input
     replica.core.input = lambda frame, *times: receive(
-        frame[:8] + b"\0" + frame[9:] if frame[32:48] == pool.caller.id else frame, *times)
+        frame[:8] + bytes(2) + frame[10:] if frame[32:48] == pool.caller.id else frame, *times)
     for _ in range(3):
         pool.ask(4)
     pool.clock.run(1, lambda: replica.received)
