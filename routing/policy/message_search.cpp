@@ -100,8 +100,11 @@ bool join_payload(JoinedTexts& texts, const WireHeader& header) noexcept {
     if (form == 0) [[likely]] {
         return texts.add(payload);
     }
-    return form == flag::packed && (header.flags & (flag::report | flag::probe)) == 0 &&
-           texts.add_records(payload);
+    // Every ACK of a client library has the flag `packed`, but it contains no records.
+    if ((header.flags & (flag::report | flag::probe)) != 0) {
+        return is_library_frame(header, payload) && texts.add(payload);
+    }
+    return form == flag::packed && texts.add_records(payload);
 }
 
 PayloadForm payload_form(const WireHeader& header, RuleScanner::Bytes payload) noexcept {

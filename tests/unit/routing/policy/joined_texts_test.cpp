@@ -5,6 +5,7 @@
 
 #include <gtest/gtest.h>
 
+#include <array>
 #include <random>
 #include <set>
 #include <string>
@@ -125,6 +126,23 @@ TEST(joined_texts, are_not_used_for_anchors_in_any_place_or_binary_rules) {
             EXPECT_TRUE(refuse_expression({text, {}}).has_value());
         }
     }
+}
+
+TEST(joined_texts, take_the_ack_of_a_library_although_it_has_the_flag_packed) {
+    struct {
+        WireHeader header{};
+        std::array<std::uint8_t, 22> entry{};
+    } ack;
+
+    ack.header.version_length = kVersion << 4 | kHeaderBytesMin / 16;
+    ack.header.flags = flag::extended | flag::report | flag::packed;
+    ack.header.payload_length = sizeof ack.entry;
+    const auto texts = std::make_unique<JoinedTexts>();
+    texts->clear(SIZE_MAX);
+    EXPECT_FALSE(join_payload(*texts, ack.header)) << "no ACK has the state 0, so it is a batch";
+    ack.entry[16] = 1;
+    EXPECT_TRUE(join_payload(*texts, ack.header));
+    EXPECT_EQ(texts->text_bytes(), sizeof ack.entry);
 }
 
 TEST(joined_texts, take_the_longest_batch_when_nearly_full_and_no_part_of_a_malformed_one) {
