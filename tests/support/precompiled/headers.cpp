@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The library headers that most test programs include. Tests still include what they use.
-// DPDK's headers stay out: g++ 12 would lose the pragmas with which they suppress warnings.
 #include <gtest/gtest.h>
 #include <rte_config.h>
+#include <rte_mbuf.h>
 #include <x86intrin.h>
 
 #include <algorithm>
@@ -14,6 +14,7 @@
 #include <deque>
 #include <expected>
 #include <filesystem>
+#include <format>
 #include <fstream>
 #include <functional>
 #include <map>
