@@ -57,10 +57,11 @@ AGENTS: dict[int, dict[str, Any]] = {
 }
 LEAVING, LATE = 12, 13
 
-# Prints the private key. Node.js runs the TypeScript sources, whose imports name .js files.
+# Prints the private key. Node.js runs the TypeScript source, but cannot run the enum in errors.ts.
 NODE_KEY = """
 import { registerHooks } from "node:module";
-registerHooks({ resolve: (name, context, next) => next(name.replace(/\\.js$/, ".ts"), context) });
+const errors = "data:text/javascript,export const IdentityError = Error, textOf = String";
+registerHooks({ resolve: (name, _, next) => next(name === "./errors.js" ? errors : name) });
 const { readKeyFile } = await import(process.argv[1]);
 console.log(Buffer.from(readKeyFile(process.argv[2])).toString("hex"));
 """
