@@ -67,11 +67,7 @@ TEST(LinkIdList, an_error_names_line_and_cause) {
     EXPECT_TRUE(error("-----BEGIN PUBLIC KEY-----").starts_with("line 1: this is a key"));
     EXPECT_NE(error("6ba7b810-9dad-41d1-80b4-00c04fd430c8").find("not the id of a key"),
               std::string::npos);
-    EXPECT_NE(error(std::string("\xff\xfe"
-                                "5\0",
-                                4))
-                  .find("UTF-16"),
-              std::string::npos);
+    EXPECT_TRUE(error({'\xff', '\xfe', '5', '\0'}).starts_with("line 1: not printable UTF-8"));
 }
 
 }  // namespace

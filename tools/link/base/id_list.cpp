@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <format>
 
 #include "controlplane/config/saved_text.h"
 #include "controlplane/files/descriptor.h"
@@ -118,18 +119,20 @@ std::expected<std::string, std::string> read_file(const std::string& path) {
 }  // namespace
 
 ParsedIds parse_ids(std::string_view bytes) {
-    auto text = controlplane::saved_text(bytes);
-    if (!text) {
-        // Ids are ASCII, so even such a file tells who is still listed.
-        std::string ascii(bytes);
-        std::erase_if(ascii, [](char byte) { return static_cast<signed char>(byte) <= 0; });
-        return {parse_ids(ascii).comments, text.error()};
-    }
+    using namespace std::string_view_literals;
     ParsedIds parsed;
-    for (std::size_t number = 1; !text->empty(); ++number) {
-        const auto taken = parse_line(controlplane::take_line(*text), parsed.comments);
+    for (std::size_t number = 1; !bytes.empty(); ++number) {
+        const std::string_view line = controlplane::take_line(bytes);
+        auto taken = parse_line(line, parsed.comments);
+        if (!taken && line.find_first_of("\0\xfe\xff"sv) != line.npos) {
+            // Ids are ASCII, so even such a line tells who is still listed after a reload.
+            std::string ascii(line);
+            std::erase_if(ascii, [](char byte) { return static_cast<signed char>(byte) <= 0; });
+            static_cast<void>(parse_line(ascii, parsed.comments));
+            taken = std::unexpected(std::string(controlplane::kNotPrintableUtf8));
+        }
         if (!taken && parsed.error.empty()) {
-            parsed.error = "line " + std::to_string(number) + ": " + taken.error();
+            parsed.error = std::format("line {}: {}", number, taken.error());
         }
     }
     return parsed;

@@ -14,7 +14,7 @@ namespace posthaste::link {
 
 struct ParsedIds {
     std::map<Id, std::string> comments;  // of the lines that are right
-    std::string error;  // the first; it begins with the line's number, if one line is the cause
+    std::string error;                   // the first; it begins with the line's number
 };
 
 // An id a line. What follows it is its comment, and so is all from `#` or `;` on.
