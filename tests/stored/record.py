@@ -132,7 +132,8 @@ class Recording:
         self.expected["agents"][str(agent.id)] = {
             "agent": str(agent.id), "port": "edge1", "router_address": to, "address": address,
             "mac": MAC, "udp_port": udp_port, "state": options.get("state", "running"),
-            "multi": options.get("multi", False), "epoch": options.get("epoch", 0), "moves": moves,
+            "multi": options.get("multi", False), "epoch": options.get("epoch", 0),
+            "moves": moves + 1,  # a claim's count starts at 1
             "lease_ms": lease_ms, "name": options.get("name", ""),
             "offers": sorted(shown["capabilities"] + shown["patterns"]),
             "fingerprint": "" if secret is None else prover.fingerprint.hex(),
@@ -147,7 +148,9 @@ class Recording:
         before = clock.unix_time() * 1000
         claims = self.router.command("show", "claims", agent)["claims"]
         after = clock.unix_time() * 1000
-        age = next(claim["attached_ms"] for claim in claims if claim["router"] == self.router.name)
+        claim = next(claim for claim in claims if claim["router"] == self.router.name)
+        assert claim["mobility"] == self.expected["agents"][str(agent)]["moves"], claim
+        age = claim["attached_ms"]
         return [math.floor(before) - age - CLOCK_SLACK_MS, math.ceil(after) - age + CLOCK_SLACK_MS]
 
     def expect_agents_in(self, file: str) -> None:
