@@ -4,6 +4,7 @@
 #include <string>
 
 #include "controlplane/config/config_findings.h"
+#include "controlplane/config/joined.h"
 #include "controlplane/config/near_word.h"
 
 namespace posthaste::controlplane {
@@ -18,8 +19,8 @@ class PolicyChecks {
     PolicyChecks(const Config& config, Findings& findings) : findings_(findings) {
         for (const PortConfig& port : config.ports) {
             port_names_.push_back(port.name);
-            known_ += (known_.empty() ? "" : ", ") + port.name;
         }
+        known_ = joined(port_names_);
     }
 
     void check(const PolicyConfig& policy) {

@@ -5,11 +5,13 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <unordered_map>
 #include <unordered_set>
 
 #include "controlplane/config/config_findings.h"
 #include "controlplane/config/ip_routes.h"
+#include "controlplane/config/joined.h"
 #include "controlplane/config/near_word.h"
 #include "controlplane/config/port_addresses.h"
 
@@ -109,12 +111,9 @@ class References {
     }
 
     [[nodiscard]] std::string names_of(Role role) const {
-        std::string text;
-        for (const PortConfig& port : config_.ports) {
-            if (port.role == role) {
-                text += (text.empty() ? "" : ", ") + port.name;
-            }
-        }
+        const auto has_role = [role](const PortConfig& port) { return port.role == role; };
+        const auto text =
+            joined(config_.ports | std::views::filter(has_role), ", ", &PortConfig::name);
         return text.empty() ? "none" : text;
     }
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <ranges>
 
 #include "controlplane/config/endpoint_text.h"
 #include "controlplane/config/joined.h"
@@ -372,13 +373,8 @@ std::string write_value(const std::string& value) {
 }
 
 std::string write_value(const ExpressionFlags& value) {
-    std::string text;
-    for (const auto& [word, flag] : kExpressionFlags) {
-        if (value.*flag) {
-            text += (text.empty() ? "" : ", ") + std::string(word);
-        }
-    }
-    return text;
+    const auto is_set = [&value](const auto& each) { return value.*each.second; };
+    return joined(kExpressionFlags | std::views::filter(is_set) | std::views::keys);
 }
 
 std::string write_value(const std::optional<Mac>& value) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "controlplane/config/config.h"
+#include "controlplane/config/joined.h"
 
 namespace posthaste::controlplane {
 
@@ -19,11 +20,7 @@ struct NodeShare {
     std::vector<std::string> holds{};  // for operators
 
     [[nodiscard]] std::string to_text() const {
-        std::string text;
-        for (const std::string& part : holds) {
-            text += (text.empty() ? "" : ", ") + part;
-        }
-        return text.empty() ? "the rest of memory_mb" : text;
+        return holds.empty() ? "the rest of memory_mb" : joined(holds);
     }
 };
 

@@ -2,6 +2,7 @@
 #include "controlplane/config/port_addresses.h"
 
 #include <algorithm>
+#include <format>
 
 #include "controlplane/config/joined.h"
 #include "routing/frame/port_sources.h"
@@ -102,23 +103,25 @@ std::uint16_t udp_port_of(const Config& config, const PortConfig& port) {
 }
 
 std::string excess_addresses_warning(const PortConfig& port) {
-    std::string excess;
+    std::vector<std::string> excess;
     for (const Family family : {Family::ipv4, Family::ipv6}) {
         const std::optional<IpAddress>& shared = shared_address_of(port, family);
         std::size_t count = shared ? 1 : 0;
         for (const Prefix& own : port.addresses) {
             if (own.address.family == family && own.address != shared &&
                 ++count > routing::kPortAddressesMax) {
-                excess += (excess.empty() ? "" : ", ") + own.address.to_text();
+                excess.push_back(own.address.to_text());
             }
         }
     }
     if (excess.empty()) {
         return {};
     }
-    return "messages to " + excess + " are dropped: a port serves only its first " +
-           std::to_string(routing::kPortAddressesMax) +
-           " addresses of each IP version, including a virtual IP";
+    return std::format(
+        "messages to {} are dropped: a port serves only its first {} addresses of each IP version, "
+        "including a virtual IP",
+        joined(excess),
+        routing::kPortAddressesMax);
 }
 
 bool sockets_overlap(const IpAddress& a, const IpAddress& b) {

@@ -5,6 +5,8 @@
 #include <numeric>
 #include <utility>
 
+#include "controlplane/config/joined.h"
+
 namespace posthaste::controlplane {
 
 unsigned owner_of(const PortConfig& port, std::uint16_t queue, unsigned workers) {
@@ -59,17 +61,17 @@ std::string workers_without_queue(const Config& config) {
             has_queue[owner_of(port, queue, workers)] = true;
         }
     }
-    std::string numbers;
+    std::vector<std::string> numbers;
     for (unsigned worker = 0; worker < workers; ++worker) {
         if (!has_queue[worker]) {
-            numbers += (numbers.empty() ? "" : ", ") + std::to_string(worker);
+            numbers.push_back(std::to_string(worker));
         }
     }
     if (numbers.empty()) {
         return {};
     }
-    const bool one = numbers.find(',') == std::string::npos;
-    return (one ? "worker " : "workers ") + numbers + (one ? " has" : " have") +
+    const bool one = numbers.size() == 1;
+    return (one ? "worker " : "workers ") + joined(numbers) + (one ? " has" : " have") +
            " no receive queue and stays idle; raise queues of a port, or lower [dataplane] "
            "workers";
 }

@@ -11,6 +11,8 @@
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
+#include <ranges>
+#include <string_view>
 #include <system_error>
 
 #include "controlplane/files/descriptor.h"
@@ -88,13 +90,13 @@ bool is_private_folder(const std::string& path) {
 }
 
 std::expected<std::string, std::string> choose_user_folder() {
-    std::string tried;
-    for (const std::string& path : user_folders()) {
-        if (can_hold_a_router(path)) {
-            return path;
-        }
-        tried += (tried.empty() ? "" : ", ") + path;
+    const auto folders = user_folders();
+    if (const auto found = std::ranges::find_if(folders, can_hold_a_router);
+        found != folders.end()) {
+        return *found;
     }
+    const auto tried =
+        folders | std::views::join_with(std::string_view(", ")) | std::ranges::to<std::string>();
     return std::unexpected("no run directory: none of " + tried +
                            " can be created, or is writable and private to this user; set "
                            "XDG_RUNTIME_DIR to a directory of your own");

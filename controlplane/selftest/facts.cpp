@@ -11,7 +11,9 @@
 #include <sstream>
 #include <string_view>
 #include <utility>
+#include <vector>
 
+#include "controlplane/config/joined.h"
 #include "dataplane/ports/vdev.h"
 
 namespace posthaste::controlplane::selftest {
@@ -80,13 +82,13 @@ std::string kernel_options(const fs::path& root) {
                                                        "default_hugepagesz=",
                                                        "pcie_aspm="};
     std::istringstream words(line_in(root / "proc/cmdline"));
-    std::string told;
+    std::vector<std::string> told;
     for (std::string word; words >> word;) {
         if (std::ranges::count(kTold, word.substr(0, word.find('=') + 1)) > 0) {
-            told += (told.empty() ? "" : " ") + word;
+            told.push_back(word);
         }
     }
-    return told;
+    return joined(told, " ");
 }
 
 // What the descriptors of a process link to if it uses the card.

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <format>
 
 #include "routing/base/check.h"
 #include "tests/sim/simulator/kernel/real_call.h"
@@ -78,14 +79,9 @@ int Disk::sync(int fd) {
 
 int Disk::lock(int fd) {
     const FileStatus status = status_of(fd);
-    std::array<char, 64> file{};
-    std::snprintf(file.data(),
-                  file.size(),
-                  "%02x:%02x:%lu",
-                  major(status.st_dev),
-                  minor(status.st_dev),
-                  status.st_ino);
-    return with_errno(locks_.emplace(file.data(), fd).second ? 0 : -EWOULDBLOCK);
+    const std::string file =
+        std::format("{:02x}:{:02x}:{}", major(status.st_dev), minor(status.st_dev), status.st_ino);
+    return with_errno(locks_.emplace(file, fd).second ? 0 : -EWOULDBLOCK);
 }
 
 void Disk::close(int fd) {
