@@ -27,7 +27,7 @@ from posthaste_layer import Posthaste, PosthasteTlv
 
 BOX_MAC, AGENT_MAC = "02:00:00:00:00:01", "02:00:00:00:00:09"
 BOX4, BOX6, AGENT4, AGENT6 = "10.0.0.1", "fd00::1", "10.0.0.9", "fd00::9"
-WANT_ERROR, TRACE, RELAYED, REDIRECTED, FRAGMENT = 1, 2, 4, 8, 16
+WANT_ERROR, TRACE, RELAYED, REDIRECTED, FRAGMENT, EXTENDED = 1, 2, 4, 8, 16, 256
 NIL = uuid.UUID(int=0)
 
 
@@ -134,7 +134,8 @@ def valid():
         take(f"{family}-capability-all", ether() / ip() / udp() / message(
             addressing=2, destination=layer.capability_id("vision/ocr"), priority=10))
         take(f"{family}-flags", ether() / ip() / udp() / message(
-            flags=WANT_ERROR | TRACE | FRAGMENT, tlvs=[tlv(2, b"\0\1\0\2")], lifetime=1500))
+            flags=WANT_ERROR | TRACE | FRAGMENT | EXTENDED, tlvs=[tlv(2, b"\0\1\0\2")],
+            lifetime=1500))
         take(f"{family}-last-hop", ether() / ip() / udp() / message(hop_limit=1))
         take(f"{family}-register", ether() / ip() / udp() / control(16, raw(
             tlv(32, "Überholer".encode())) + raw(tlv(1, b"vision/ocr"))
@@ -288,6 +289,7 @@ def malformed_message():
     add("relayed-on-edge", message(flags=RELAYED), "bad_flags", True)
     add("redirected-on-edge", message(flags=REDIRECTED), "bad_flags", True)
     add("not-relayed-on-fabric", message(), "bad_flags", True, "fabric")
+    add("fragment-without-extended", message(flags=FRAGMENT), "bad_flags", True)
     add("hop-limit", message(hop_limit=0, flags=WANT_ERROR), "hop_limit", True)
     return capture
 
