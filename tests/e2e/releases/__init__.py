@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Compatibility with earlier releases."""
+"""Compatibility with the last release."""

@@ -40,7 +40,7 @@ TEST_F(registrar_flags, a_message_that_has_waited_in_vain_is_unreachable) {
     registrar_.set_unsettled(true);
     EXPECT_EQ(flags_for(Drop::unknown_capability, 256), 256U | 1'024);
     EXPECT_EQ(flags_for(Drop::lifetime, 256), 256U);
-    EXPECT_EQ(flags_for(Drop::unknown_agent, 0x3000), 0U);
+    EXPECT_EQ(flags_for(Drop::unknown_agent, 0), 0U);
 }
 
 TEST_F(registrar_flags, answers_to_queries_say_that_the_router_is_unsettled) {

@@ -242,17 +242,21 @@ TEST(cluster_routes_members, routers_that_exchange_their_addresses_keep_their_ro
     std::swap(second.fabric, third.fabric);
     cluster.turn(1, {second, third});
     cluster.pass(100);
-    EXPECT_EQ(adjacency_to("r3"), before);
+    const auto& adjacencies = cluster[1].neighbours.adjacencies();
+    EXPECT_EQ(adjacencies[adjacency_to("r2")].ip, second.fabric);
+    EXPECT_EQ(adjacencies[adjacency_to("r3")].ip, third.fabric);
     EXPECT_EQ(adjacency_of(2), adjacency_to("r2"));
     EXPECT_EQ(adjacency_of(3), adjacency_to("r3"));
-    EXPECT_TRUE(cluster[1].neighbours.adjacencies()[before].used);
+    // Paths are proved for one router, so neither inherits the other's adjacency.
+    EXPECT_FALSE(adjacencies[before].used);
 
-    // What both have left is free, and so is their next move.
+    // The next move frees the adjacency too.
+    const std::uint16_t left = adjacency_to("r3");
     third.fabric = support::address("10.2.0.77");
     cluster.turn(1, {third});
     cluster.pass(100);
     EXPECT_EQ(adjacency_of(3), adjacency_to("r3"));
-    EXPECT_FALSE(cluster[1].neighbours.adjacencies()[before].used);
+    EXPECT_FALSE(cluster[1].neighbours.adjacencies()[left].used);
 }
 
 TEST(cluster_routes_members, a_member_with_a_section_is_where_the_section_says) {

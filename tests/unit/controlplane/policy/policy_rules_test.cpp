@@ -197,10 +197,7 @@ TEST_F(policy_rules, a_file_may_begin_with_a_byte_order_mark) {
     ASSERT_TRUE(list.has_value()) << list.error().text;
     EXPECT_EQ((*list)[0].rules[0].expression.text, "alpha");
     add("q", "").rules = file("b.rules", std::string("a\0l\0", 4));
-    EXPECT_NE(
-        errors().find("[policy q] rules = b.rules: cannot read the file: the file is saved as"),
-        std::string::npos)
-        << errors();
+    EXPECT_TRUE(errors().contains("b.rules:1: [policy q] not printable UTF-8")) << errors();
 }
 
 TEST_F(policy_rules, a_file_that_is_too_long_is_not_read) {

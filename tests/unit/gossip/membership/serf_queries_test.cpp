@@ -64,7 +64,7 @@ TEST(serf_direct, messages_pass_only_between_members_and_are_bounded) {
     scene.layer.send_direct("a", "hello");
     ASSERT_EQ(scene.host.sent.size(), 1U);
     auto message = std::get<QueryResponse>(*decode_serf(scene.host.sent[0].second));
-    EXPECT_NE(message.flags & kResponseIsAck, 0U) << "so that earlier releases ignore it";
+    EXPECT_NE(message.flags & kResponseIsAck, 0U) << "so that Serf agents ignore it";
     message.from = "stranger";
     scene.hear(message);
     message.from = "b";

@@ -11,7 +11,7 @@
 
 namespace posthaste::routing {
 
-TEST(sticky_compatibility, selects_the_providers_of_release_1_2_0) {
+TEST(sticky_compatibility, selects_the_providers_of_the_last_release) {
     const std::map<std::uint32_t, std::uint64_t> digests = {{1, 0x9fd3feee73eeedee},
                                                             {2, 0x32f4a4e02cb34d3b},
                                                             {9, 0xf0741ba76460ab8d},
