@@ -4,7 +4,8 @@ import signal
 
 import pytest
 
-from lab.link_site import Program, listening_router
+from lab.link_site import Program
+from lab.socket_routers import socket_port
 from testkit.c_programs import program_of
 from testkit.link_ends import NAME, Host, Key, Server, await_reset, both_ways
 
@@ -112,9 +113,14 @@ def test_each_end_checks_that_the_tls_key_yields_the_id_of_the_frames(lab, lapto
     """An agent in between passes the packets on, under the id of their sender or under its own."""
     keys = {name: Key(lab, name) for name in ("provider", "caller")}
     shown = {**keys, wrong: Key(lab, "between")}
-    second = "127.0.0.1:4748"
-    far = Host(lab, laptop.space, "--router", second,
-               router=listening_router(lab, laptop.space, second))
+    # The tenant admits only the id of the key file, so the provider runs under that id.
+    second, secret = "127.0.0.2", lab.folder / "a.secret"
+    secret.touch(0o600)
+    secret.write_text("s" * 32)
+    router = lab.router("far", [socket_port("edge", "edge", [second]),
+                                ("tenant a", {"secret_file": secret, "ids": keys["provider"].id})],
+                        laptop.space).start()
+    far = Host(lab, laptop.space, "--router", second, "--secret-file", secret, router=router)
     server = far.provider(*keys["provider"].option, "--allow", shown["caller"].list)
     Program(lab, laptop.space, between, NAME, "127.0.0.1",
             shown["provider"].file, second, shown["caller"].file,

@@ -85,12 +85,11 @@ def test_the_policy_of_a_capability_holds_for_messages_to_an_id_that_name_it(net
         assert receiver.receive(2.0).tlvs == [(client.TLV_CAPABILITY, b"other")]
 
 
-@pytest.mark.parametrize("payloads, flags, error", [
-    ([b"a virus"], 0, "unauthorised"), ([b"a vi", b"rus"], client.EXTENDED, "forbidden"),
-    ([b"\0\7a virus"], client.EXTENDED | 32, "forbidden"),
-    ([b"a virus"], client.EXTENDED | 64, "forbidden")],
+@pytest.mark.parametrize("payloads, flags", [
+    ([b"a virus"], 0), ([b"a vi", b"rus"], client.EXTENDED),
+    ([b"\0\7a virus"], client.EXTENDED | 32), ([b"a virus"], client.EXTENDED | 64)],
     ids=["alone", "in fragments", "packed", "acknowledged"])
-def test_a_trace_names_the_rule(network, policies, build, tmp_path, payloads, flags, error):
+def test_a_trace_names_the_rule(network, policies, build, tmp_path, payloads, flags):
     rules = tmp_path / "words.rules"
     rules.write_text("worm\nvirus\n")
     policies(("letters", {"expression": "a", "priority": 900}),
@@ -114,7 +113,7 @@ def test_a_trace_names_the_rule(network, policies, build, tmp_path, payloads, fl
             trace.kill()
         stages = json.loads(trace.stdout.readline())["hops"][0]["stages"]
     assert stages.get("policy_rule") == f"[policy words] virus ({rules}:2)"
-    assert stages["answer"] == f"error sent: {error}"
+    assert stages["answer"] == "error sent: unauthorised"
 
 
 def test_a_policy_holds_for_its_ports_and_direction(network, policies):

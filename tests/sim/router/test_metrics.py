@@ -64,7 +64,8 @@ class Lone:
     def send_fragments(self, messages, index):
         for number in range(messages):
             self.one.send(self.other.id, bytes(1_300), conversation=number + 1,
-                          flags=client.FRAGMENT, tlvs=[(2, struct.pack("!HH", index, 9))])
+                          flags=client.EXTENDED | client.FRAGMENT,
+                          tlvs=[(2, struct.pack("!HH", index, 9))])
             self.lab.clock.let_pass(0.000_1)
 
     def set_card(self, **settings):
