@@ -167,7 +167,7 @@ RC_GTEST_PROP(frame, a_rewritten_frame_is_parsed_at_the_next_hop, ()) {
     const Bytes frame = build(any_spec());
     const Hop hop = any_hop();
     HeaderChange change = any_change();
-    change.flags |= flag::relayed;
+    change.flags |= flag::relayed | flag::extended;
     change.hop_limit |= 1;
     const Bytes out = rewritten(frame, parse(frame).view, hop, change);
     PortRules rules = fabric_rules();
