@@ -22,7 +22,7 @@ WORKER_SOURCES = [f"common/{name}.cpp" for name in ("eal", "machine", "report")]
 REFERENCE_WORKER = "tools/benchmark/reference-worker"
 # The worker needs only this part of the control plane library, which is slow to compile.
 CONFIG_SOURCE = re.compile(
-    r"'((?:config/\w+|policy/policy_rules|ports/multicast|ports/port_options)\.cpp)'")
+    r"'((?:config/\w+|policy/(?:policy_rules|rule_\w+)|ports/(?:multicast|port_options))\.cpp)'")
 WORKER_TARGET = """
 reference_needs = [crypto, hyperscan, iniparser, nlohmann_json, threads, worker_setup]
 reference_config = static_library(
