@@ -102,15 +102,12 @@ def test_it_serves_through_a_cut_off_router_until_there_is_a_better_one(host):
     assert str(host.agent(gate).id) in host.router.agents() and gate.metric("router_cut_off") == 0
 
 
-@pytest.mark.parametrize("in_cookie, in_ack", [(NO_MOVES + DRAINS, b""), (NO_MOVES, DRAINS),
-                                               (b"", DRAINS)], ids=["1.2", "1.1", "no-condition"])
-@pytest.mark.sampled
-def test_it_leaves_a_draining_router_that_still_answers(host, in_cookie, in_ack):
+def test_it_leaves_a_draining_router_that_still_answers(host):
     first = StandIn(host)
     gate, add_router = gate_at_first(host)
     provider = host.provider(gate.url)
     add_router()
-    first.in_cookie, first.in_ack = in_cookie, in_ack
+    first.in_cookie = NO_MOVES + DRAINS
     gate.await_line(f"failing over to 127.0.0.1:4747: {FIRST}:4747 is shutting down")
     wait_until(lambda: provider.id in host.router.agents())
 

@@ -61,7 +61,7 @@ class Member(Process):
             self.world.frames["report" if flags & REPORT else "status" if flags & PROBE else
                               "to all" if is_to_all else "repeated"] += 1
             assert bool(datagram[5] & TO_PROVIDER) == bool(
-                flags & PACKED or not is_to_all and not flags & (REPORT | PROBE))
+                not flags & REPORT and (flags & PACKED or not is_to_all and not flags & PROBE))
             assert flags & REPORT or dict(read_tlvs(datagram[64:(datagram[2] & 15) * 16]))[1]
         super()._carry_up(router, datagram)
 
