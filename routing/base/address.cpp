@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "routing/base/address.h"
 
+#include "routing/base/hex_text.h"
 #include "routing/base/text.h"
 
 #include <arpa/inet.h>
@@ -8,7 +9,6 @@
 #include <algorithm>
 #include <charconv>
 #include <cstring>
-#include <format>
 
 namespace posthaste::routing {
 
@@ -35,8 +35,13 @@ std::optional<Mac> Mac::from_text(std::string_view text) noexcept {
 }
 
 std::string Mac::to_text() const {
-    const auto [a, b, c, d, e, f] = bytes;
-    return std::format("{:02x}:{:02x}:{:02x}:{:02x}:{:02x}:{:02x}", a, b, c, d, e, f);
+    std::string text;
+    for (const std::uint8_t byte : bytes) {
+        append_hex(text, byte);
+        text.push_back(':');
+    }
+    text.pop_back();
+    return text;
 }
 
 bool IpAddress::is_unicast_host() const noexcept {
@@ -120,7 +125,7 @@ std::optional<Prefix> Prefix::from_text(std::string_view text) noexcept {
 }
 
 std::string Prefix::to_text() const {
-    return std::format("{}/{}", address.to_text(), length);
+    return address.to_text() + "/" + std::to_string(length);
 }
 
 std::size_t IpAddressHash::operator()(const IpAddress& ip) const noexcept {

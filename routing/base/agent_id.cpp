@@ -1,12 +1,18 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "routing/base/agent_id.h"
 
-#include <format>
-
-#include "routing/base/big_endian.h"
+#include "routing/base/hex_text.h"
 #include "routing/base/text.h"
 
 namespace posthaste::routing {
+
+namespace {
+
+constexpr bool is_dash_position(std::size_t i) noexcept {
+    return i == 8 || i == 13 || i == 18 || i == 23;
+}
+
+}  // namespace
 
 std::optional<AgentId> AgentId::from_text(std::string_view text) noexcept {
     if (text.size() != 36) {
@@ -15,8 +21,7 @@ std::optional<AgentId> AgentId::from_text(std::string_view text) noexcept {
     AgentId id;
     std::size_t at = 0;
     for (std::uint8_t& byte : id.bytes) {
-        const bool follows_dash = at == 8 || at == 13 || at == 18 || at == 23;
-        if (follows_dash && text[at++] != '-') {
+        if (is_dash_position(at) && text[at++] != '-') {
             return std::nullopt;
         }
         const auto value = hex_byte(text.substr(at, 2));
@@ -30,13 +35,15 @@ std::optional<AgentId> AgentId::from_text(std::string_view text) noexcept {
 }
 
 std::string AgentId::to_text() const {
-    return std::format("{:08x}-{:04x}-{:04x}-{:04x}-{:04x}{:08x}",
-                       read_u32(bytes, 0),
-                       read_u16(bytes, 4),
-                       read_u16(bytes, 6),
-                       read_u16(bytes, 8),
-                       read_u16(bytes, 10),
-                       read_u32(bytes, 12));
+    std::string text;
+    text.reserve(36);
+    for (const std::uint8_t byte : bytes) {
+        if (is_dash_position(text.size())) {
+            text.push_back('-');
+        }
+        append_hex(text, byte);
+    }
+    return text;
 }
 
 }  // namespace posthaste::routing

@@ -4,10 +4,10 @@
 
 #include <array>
 #include <cstdint>
-#include <format>
 #include <utility>
 #include <vector>
 
+#include "routing/base/hex_text.h"
 #include "routing/base/name_bytes.h"
 #include "routing/pattern/pattern_syntax.h"
 
@@ -160,10 +160,11 @@ std::string NameBytes::ranges(std::string_view escape) const {
 
 std::string not_in_names(char byte) {
     if (byte <= ' ' || byte > '~') {
-        return std::format("byte {:#04x} is in no capability name",
-                           static_cast<std::uint8_t>(byte));
+        std::string text = "byte 0x";
+        append_hex(text, static_cast<std::uint8_t>(byte));
+        return text + " is in no capability name";
     }
-    return std::format("'{}' is in no capability name", byte);
+    return std::string("'") + byte + "' is in no capability name";
 }
 
 std::string expression_of(NameBytes bytes) {
