@@ -53,11 +53,13 @@ constexpr PrintOption kPrintOptions[] = {
 };
 
 std::string unknown_word(const std::string& word) {
+    if (word == "--strict") {
+        return "--strict was removed, because --check now always refuses those gaps; delete it";
+    }
     constexpr std::string_view known[] = {"--config",
                                           "--listen",
                                           "--check",
                                           "--elsewhere",
-                                          "--strict",
                                           "--print-defaults",
                                           "--print-commands",
                                           "--print-metrics",
@@ -90,7 +92,6 @@ struct Words {  // filled by CLI11
     std::string log_level;
     std::string exit_when_idle_ms;
     bool elsewhere = false;
-    bool strict = false;
     bool replace = false;
 };
 
@@ -184,11 +185,7 @@ std::expected<Options, Answer> to_options(const Words& words, const CLI::App& ap
     if (words.elsewhere && !check) {
         return std::unexpected(refused("--elsewhere requires --check"));
     }
-    if (words.strict && !check) {
-        return std::unexpected(refused("--strict requires --check"));
-    }
     options.elsewhere = words.elsewhere;
-    options.strict = words.strict;
     options.replace = words.replace;
     if (words.replace && options.action != Action::run) {
         return std::unexpected(refused("--replace runs a router: it needs only a file"));
@@ -227,9 +224,6 @@ void declare_options(CLI::App& app, Words& words, bool listens) {
     app.add_flag("--elsewhere",
                  words.elsewhere,
                  "With --check: skip host-specific checks, to validate a file for another host");
-    app.add_flag("--strict",
-                 words.strict,
-                 "With --check: exit with status 2 if the file has a security gap");
     for (const PrintOption& print : kPrintOptions) {
         app.add_flag(print.name)->description(print.help);
     }

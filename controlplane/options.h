@@ -33,7 +33,6 @@ struct Options {
     std::optional<LogLevel> log_level{};  // overrides [system] log_level, also after a reload
     bool replace = false;                 // run: take over from the running process of this name
     bool elsewhere = false;               // --check: the file is for another machine
-    bool strict = false;                  // --check: advice is an error
     std::optional<std::uint32_t>
         exit_when_idle_ms{};  // without a frame for this time: drain and exit with 0
 };

@@ -19,7 +19,7 @@
 
 #include "controlplane/cluster/address_check.h"
 #include "controlplane/cluster/keyring_file.h"
-#include "controlplane/config/advice.h"
+#include "controlplane/config/access_summary.h"
 #include "controlplane/config/key_lines.h"
 #include "controlplane/config/loopback_mtu.h"
 #include "controlplane/config/memory_plan.h"
@@ -404,19 +404,11 @@ Answer check_file(const Options& options) {
     if (!policies) {
         errors += policies.error().text;
     }
-    std::string gaps;
-    for (const Advice& advice : advice_on_file(*config)) {
-        if (!is_ignored(advice, *config)) {
-            gaps += config->path + (options.strict ? ": " : ": warning: ") + advice.text + " (" +
-                    advice.name() + ")\n";
-        }
-    }
-    errors += options.strict ? gaps : "";
     if (!errors.empty()) {
         return {kExitMeaning, {}, errors};
     }
     warnings += rule_warning_lines(policies->warnings);
-    warnings += address_and_capture_warnings(*config, machine) + gaps;
+    warnings += address_and_capture_warnings(*config, machine);
     MemoryPlan plan = plan_memory(*config);
     warnings += machine == Machine::other ? "" : place_here(*config, machine, plan);
     warnings += machine == Machine::other ? "" : queue_warnings(*config);
@@ -440,7 +432,10 @@ Answer check_file(const Options& options) {
                                        " is running and holds this memory; free memory was not "
                                        "checked)"
                                  : "";
-    return {0, config->path + ": ok" + note + "\n" + summarize(*config, plan), warnings};
+    return {
+        0,
+        config->path + ": ok" + note + "\n" + summarize(*config, plan) + access_summary(*config),
+        warnings};
 }
 
 Answer print_plan(const Options& options) {

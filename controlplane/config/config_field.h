@@ -184,6 +184,12 @@ consteval KeyRow field_or_auto(KeyRow row) {
     return row;
 }
 
+// Replaces the function that writes the field.
+consteval KeyRow written_by(std::string (*write)(Source), KeyRow row) {
+    row.write = write;
+    return row;
+}
+
 inline constexpr std::int64_t kDayMs = 86'400'000;
 
 // The rows of [cluster] and [store].

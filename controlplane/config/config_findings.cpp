@@ -51,7 +51,8 @@ void Findings::add(int line, const KeyRow& key, std::string_view why, std::strin
     text = "[" + text + "] " + std::string(key.name);
     if (written != nullptr) {
         text += " = " + shown_value(written->value);
-    } else if (const std::string initial = key.initial(); !initial.empty()) {
+    } else if (const std::string initial = key.initial();
+               !initial.empty() && has_fixed_default(key)) {
         text += " = " + initial + " (default)";
     }
     text += ": " + std::string(why);

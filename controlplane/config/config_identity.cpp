@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Checks of tenants, and of what ports demand of agents.
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <set>
 
+#include "controlplane/config/access_defaults.h"
 #include "controlplane/config/config_findings.h"
 #include "controlplane/config/near_word.h"
 #include "controlplane/config/saved_text.h"
@@ -81,7 +83,8 @@ bool check_id_overlaps(const Config& config, bool with_key_ids, Findings& findin
 }
 
 void check_accepted_tenants(const Config& config, Findings& findings) {
-    std::vector<std::string_view> known{routing::kAllTenantsWord, routing::kNoTenantWord};
+    std::vector<std::string_view> known{
+        routing::kAllTenantsWord, routing::kNoTenantWord, kAnyoneWord};
     for (const TenantConfig& tenant : config.tenants) {
         known.emplace_back(tenant.name);
     }
@@ -97,9 +100,8 @@ void check_accepted_tenants(const Config& config, Findings& findings) {
                      *find_key(SectionKind::tenant, "accept_from"),
                      "there is no [tenant " + *wrong + "]" +
                          (near.empty() ? "" : ", did you mean " + std::string(near) + "?"),
-                     "names of tenants (" + tenant.name +
-                         " alone admits no others), @tenants for all of them, @anonymous for "
-                         "agents without one");
+                     "names of tenants, @tenants for all of them, @anonymous for agents without "
+                     "one, or @anyone");
     }
 }
 
@@ -136,7 +138,36 @@ void check_exclusive_lists(const Config& config, Findings& findings) {
                          *find_key(SectionKind::tenant, "capabilities"),
                          *next->second.rule + " overlaps " + *wide->second.rule + " of tenant " +
                              wide->second.tenant->name + ", and both tenants are exclusive",
-                         "each capability in one exclusive tenant");
+                         "each capability in one tenant, or exclusive = no in both to share it");
+        }
+    }
+}
+
+// A default must not take from another tenant the names that its own section grants.
+void check_default_exclusive(const Config& config, Findings& findings) {
+    std::vector<TenantConfig> by_default;
+    std::ranges::copy_if(config.tenants, std::back_inserter(by_default), [&](const auto& tenant) {
+        return tenant.exclusive && !findings.has_key(tenant.line.number, "exclusive");
+    });
+    const routing::ExclusiveNames names = exclusive_names_of(by_default, true);
+    for (const TenantConfig& tenant : config.tenants) {
+        if (tenant.exclusive || findings.is_broken(tenant.line.number)) {
+            continue;
+        }
+        for (const std::string& rule : tenant.capabilities) {
+            const auto kind =
+                rule.ends_with('*') ? routing::OfferKind::glob : routing::OfferKind::name;
+            const routing::ExclusiveName* const item = names.against(kind, rule, 0);
+            if (item != nullptr) {
+                findings.add(
+                    tenant.line.number,
+                    *find_key(SectionKind::tenant, "capabilities"),
+                    rule + " overlaps the names of tenant " + item->tenant +
+                        ", which is exclusive by default; in [tenant " + item->tenant +
+                        "], set exclusive = no to share them, or exclusive = yes to keep them",
+                    "");
+                break;
+            }
         }
     }
 }
@@ -152,7 +183,7 @@ void check_static_offers(const Config& config, Findings& findings) {
                 findings.add(section.line.number,
                              *find_key(kind, "capabilities"),
                              why,
-                             "capabilities that no tenant keeps for itself");
+                             "capabilities that no tenant lists, or exclusive = no in that tenant");
             }
         }
     };
@@ -196,6 +227,7 @@ void check_identity(const Config& config, Findings& findings) {
     }
     check_accepted_tenants(config, findings);
     check_exclusive_lists(config, findings);
+    check_default_exclusive(config, findings);
     check_static_offers(config, findings);
     for (const TenantConfig& tenant : config.tenants) {
         check_tenant(config, tenant, findings);

@@ -6,6 +6,7 @@
 #include "controlplane/config/auto_workers.h"
 #include "controlplane/config/config_field.h"
 #include "controlplane/config/config_table.h"
+#include "controlplane/config/joined.h"
 #include "dataplane/burst/burst.h"
 #include "dataplane/burst/forwarding_state.h"
 #include "routing/lookup/cache_admission.h"
@@ -54,7 +55,7 @@ constexpr KeyRow kGeneralKeys[] = {
          .max = 64,
          .item_max = 64,
          .reloadable = true,
-         .example = "open_port:guests, settings_differ:agents_max",
+         .example = "settings_differ:agents_max",
          .help = "Security gaps that are intended, and appear in no check, log or alert. Each item "
                  "is an advice code, optionally with the name of a port, tenant or key."}),
 
@@ -478,8 +479,22 @@ constexpr KeyRow kGeneralKeys[] = {
          .min = 2,
          .max = 64,
          .rule = TextRule::listen,
-         .help = "Listen address (on a kernel interface) and TCP port. There is no authentication "
-                 "or TLS, so anyone who can connect can read the output of the show commands."}),
+         .help = "Listen address (on a kernel interface) and TCP port. Other hosts get only "
+                 "/metrics, /livez and /readyz, unless allow_from lists them."}),
+    written_by(
+        [](Source source) {
+            return joined(
+                std::get<const HttpConfig*>(source)->allow_from, ", ", &routing::Prefix::to_text);
+        },
+        field<&HttpConfig::allow_from>(
+            {.name = "allow_from",
+             .max = 64,
+             .rule = TextRule::network,
+             .reloadable = true,
+             .example = "10.9.0.0/24",
+             .help = "Networks whose hosts may also read the status page and the output of the "
+                     "show commands, including the agents, the log and the configuration. There "
+                     "is no authentication or TLS. Not set: only loopback."})),
 };
 
 static_assert(std::ranges::is_sorted(kGeneralKeys, std::less{}, &KeyRow::section));

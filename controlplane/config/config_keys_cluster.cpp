@@ -11,6 +11,11 @@ namespace {
 
 constexpr std::int64_t kPathBytesMax = 512;
 
+std::string write_keyring(Source source) {
+    const ClusterConfig& cluster = *std::get<const ClusterConfig*>(source);
+    return cluster.address && cluster.keyring.empty() ? "off" : cluster.keyring;
+}
+
 constexpr KeyRow kClusterKeys[] = {
     field<&ClusterConfig::address>(
         {.name = "address",
@@ -60,16 +65,22 @@ constexpr KeyRow kClusterKeys[] = {
          .words = "lan, wan, local, fast",
          .help = "Timing of failure detection. A crashed member is detected after about 5 s (lan), "
                  "30 s (wan), 4 s (local) or 1 s (fast). All members need the same profile."}),
-    field<&ClusterConfig::keyring>(
-        {.name = "keyring",
-         .min = 2,
-         .max = kPathBytesMax,
-         .rule = TextRule::path,
-         .example = "/var/lib/posthaste/keyring",
-         .help =
-             "File of base64 encryption keys (16, 24 or 32 bytes), one per line. The first key is "
-             "used to encrypt. The file must be accessible only to its owner. The router saves key "
-             "changes to it, so its directory must be writable. Not set: no encryption."}),
+    written_by(
+        write_keyring,
+        field<&ClusterConfig::keyring>(
+            {.name = "keyring",
+             .min = 2,
+             .max = kPathBytesMax,
+             .rule = TextRule::path_or_off,
+             .example = "/var/lib/posthaste/keyring",
+             .help =
+                 "File of base64 encryption keys (16, 24 or 32 bytes), one per line. The first key "
+                 "is "
+                 "used to encrypt. The file must be accessible only to its owner. The router saves "
+                 "key "
+                 "changes to it, so its directory must be writable. off: no encryption, and any "
+                 "router that reaches the management address can join.",
+             .access_default = "off on loopback; required for any other address"})),
     field<&ClusterConfig::label>(
         {.name = "label",
          .min = 1,

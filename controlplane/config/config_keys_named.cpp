@@ -2,6 +2,7 @@
 // The rows of the sections with names: ports, routers, routes, agents and policies.
 #include <algorithm>
 
+#include "controlplane/config/access_defaults.h"
 #include "controlplane/config/config_field.h"
 #include "controlplane/config/site_keys.h"
 #include "routing/capability/capability_name.h"
@@ -10,6 +11,17 @@
 namespace posthaste::controlplane {
 
 namespace {
+
+// Writing `open` would also admit the remote clients of a gate.
+std::string write_identity(Source source) {
+    const PortConfig& port = *std::get<const PortConfig*>(source);
+    return port.own_host_only ? "" : write_value(port.identity);
+}
+
+std::string write_accept_from(Source source) {
+    const TenantConfig& tenant = *std::get<const TenantConfig*>(source);
+    return tenant.accept_from.empty() ? std::string(kAnyoneWord) : write_value(tenant.accept_from);
+}
 
 // One key fills two fields.
 consteval KeyRow shared_addresses_row(KeyRow row) {
@@ -147,19 +159,27 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .reloadable = true,
          .compared = Compared::yes,
          .weakest_first = "off, port, strict, tag",
+         .example = "tag",
          .help = "Source validation (anti-spoofing) against the sender's registration. strict: "
                  "port, MAC and IP address must match. port: only the port must match. off: no "
                  "check. tag: like strict, and each message must be authenticated with the "
-                 "sender's session key; use it when agents share a host or an address."}),
-    field<&PortConfig::identity>(
-        {.name = "identity",
-         .words = "open, token, key",
-         .reloadable = true,
-         .compared = Compared::yes,
-         .weakest_first = "open, key, token",
-         .help = "Authentication required to register. open: none; an id belongs to its first "
+                 "sender's session key, so that no other process on its host can impersonate it.",
+         .access_default = "tag, or strict if the port is open"}),
+    written_by(
+        write_identity,
+        field<&PortConfig::identity>(
+            {.name = "identity",
+             .words = "open, token, key",
+             .reloadable = true,
+             .compared = Compared::yes,
+             .weakest_first = "open, key, token",
+             .example = "token",
+             .help =
+                 "Authentication required to register. open: none; an id belongs to its first "
                  "holder while that agent is alive. token: a tenant's secret. key: a signature by "
-                 "the key from which the agent's id is derived."}),
+                 "the key from which the agent's id is derived, which anyone can create.",
+             .access_default = "token if there are tenants. Otherwise a socket port on loopback is "
+                               "open to its own host, and any other edge port requires the key"})),
     field<&PortConfig::require_cookie>({.name = "require_cookie",
                                         .reloadable = true,
                                         .compared = Compared::yes,
@@ -415,7 +435,9 @@ constexpr KeyRow kNamedSectionKeys[] = {
     field<&PolicyConfig::action>(
         {.name = "action",
          .words = "count, drop, mirror, redirect",
+         .required = true,
          .reloadable = true,
+         .example = "drop",
          .help = "count: matches are only counted. drop: the message is dropped. mirror: a copy is "
                  "sent on mirror_port. redirect: an agent with the capability in redirect receives "
                  "the message instead."}),
@@ -454,9 +476,10 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .reloadable = true,
          .compared = Compared::no,  // the secrets have a digest of their own
 
-         .example = "/etc/posthaste/billing.secret",
+         .example = kDefaultSecretFile,
          .help = "File with up to four secrets (for secret rotation), one per line, with mode 0600 "
-                 "or 0400. The file is re-read on reload."}),
+                 "or 0400. The file is re-read on reload. For the tenant named default, a router "
+                 "outside a cluster creates a missing file when it starts."}),
     field<&TenantConfig::ids>(
         {.name = "ids",
          .max = 64,
@@ -493,20 +516,25 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .reloadable = true,
          .help = "Highest message priority for the tenant's agents. A message above it is shed and "
                  "forwarded with this priority. critical: no cap."}),
-    field<&TenantConfig::accept_from>(
-        {.name = "accept_from",
-         .max = kTenantsMax + 2,
-         .item_max = 32,
-         .reloadable = true,
-         .example = "billing",
-         .help =
-             "Tenants authorized to send to this tenant's agents and capabilities. Its own agents "
-             "are always allowed, so list only its own name to deny all others. @tenants matches "
-             "all tenants, and @anonymous matches agents without a tenant. Not set: everyone."}),
+    written_by(
+        write_accept_from,
+        field<&TenantConfig::accept_from>(
+            {.name = "accept_from",
+             .max = kTenantsMax + 2,
+             .item_max = 32,
+             .reloadable = true,
+             .example = "@tenants",
+             .help =
+                 "Tenants that may send to this tenant's agents and capabilities, in addition to "
+                 "the tenant itself. @tenants matches all tenants of this file, @anonymous matches "
+                 "agents without a tenant, and @anyone turns the check off.",
+             .access_default = "only the tenant itself"})),
     field<&TenantConfig::exclusive>({.name = "exclusive",
                                      .reloadable = true,
+                                     .example = "no",
                                      .help = "Reserve the listed capabilities for this tenant. No "
-                                             "other agent may offer them, by name or by pattern."}),
+                                             "other agent may offer them, by name or by pattern.",
+                                     .access_default = "yes if capabilities is set"}),
     field<&TenantConfig::enforce>(
         {.name = "enforce",
          .reloadable = true,

@@ -45,7 +45,8 @@ std::string quoted_if_needed(const std::string& value) {
 }
 
 std::string describe(const KeyRow& key) {
-    const std::string initial = key.initial();
+    const std::string initial =
+        has_fixed_default(key) ? key.initial() : std::string(key.access_default);
     const std::string with_sockets =
         key.socket_default.empty()
             ? ""
@@ -63,19 +64,24 @@ bool replaces_device(const KeyRow& key) {
     return key.section == SectionKind::port && (key.name == "members" || key.name == "parent");
 }
 
-// The text of one section. A key that is not set appears with its example after ';'. `mark`
-// precedes every setting: ';' turns the whole section into an example.
-std::string section_text(SectionKind kind,
-                         const std::string& argument,
-                         Source source,
-                         bool with_help,
-                         std::string_view mark) {
+enum class Form : std::uint8_t {
+    values,
+    explained_values,
+    defaults,  // explained; a default that depends on other keys is left unset
+    example,   // like defaults, and the whole section is commented out
+};
+
+// The text of one section. A key that is not set appears with its example after ';'.
+std::string section_text(SectionKind kind, const std::string& argument, Source source, Form form) {
+    const bool with_help = form != Form::values;
+    const std::string_view mark = form == Form::example ? ";" : "";
     const SectionRow& row = section_row(kind);
     std::string text = with_help ? comment(row.help) : "";
     text += std::string(mark) + "[" + std::string(row.word) +
             (argument.empty() ? "" : " " + argument) + "]\n";
     for (const KeyRow& key : config_keys(kind)) {
-        const std::string value = key.write(source);
+        const std::string value =
+            form >= Form::defaults && !key.access_default.empty() ? "" : key.write(source);
         if (with_help) {
             text += describe(key);
         }
@@ -102,15 +108,15 @@ Section with_examples(SectionKind kind) {
     return section;
 }
 
-std::string named_example(SectionKind kind, Source source, std::string_view mark) {
-    return section_text(kind, std::string(section_row(kind).example), source, true, mark);
+std::string named_example(SectionKind kind, Source source, Form form = Form::example) {
+    return section_text(kind, std::string(section_row(kind).example), source, form);
 }
 
 std::string single_texts(const Config& config) {
     std::string text;
     const auto singles = single_sections(config);
     for (std::size_t i = 0; i < singles.size(); ++i) {
-        text += section_text(static_cast<SectionKind>(i), "", singles[i], true, "");
+        text += section_text(static_cast<SectionKind>(i), "", singles[i], Form::explained_values);
     }
     return text;
 }
@@ -130,14 +136,14 @@ std::string print_defaults() {
     const auto router = with_examples<RouterConfig>(SectionKind::router);
     const auto route = with_examples<RouteConfig>(SectionKind::route);
     const auto agent = with_examples<AgentConfig>(SectionKind::agent);
-    text += named_example(SectionKind::port, &port, "");
-    text += named_example(SectionKind::router, &router, ";");
-    text += named_example(SectionKind::route, &route, ";");
-    const PolicyConfig policy;
-    text += named_example(SectionKind::agent, &agent, ";");
-    text += named_example(SectionKind::policy, &policy, ";");
+    text += named_example(SectionKind::port, &port, Form::defaults);
+    text += named_example(SectionKind::router, &router);
+    text += named_example(SectionKind::route, &route);
+    const auto policy = with_examples<PolicyConfig>(SectionKind::policy);
+    text += named_example(SectionKind::agent, &agent);
+    text += named_example(SectionKind::policy, &policy);
     const auto tenant = with_examples<TenantConfig>(SectionKind::tenant);
-    text += named_example(SectionKind::tenant, &tenant, ";");
+    text += named_example(SectionKind::tenant, &tenant, Form::defaults);
     text.pop_back();
     return text;
 }
@@ -150,7 +156,10 @@ bool ConfigPrinter::print_some(const Config& config, std::size_t count) {
     const auto print = [&](SectionKind kind, const auto& sections, const auto& argument) {
         for (; count > 0 && printed_ < before + sections.size(); --count, ++printed_) {
             const auto& section = sections[printed_ - before];
-            text_ += section_text(kind, argument(section), &section, printed_ == before, "");
+            text_ += section_text(kind,
+                                  argument(section),
+                                  &section,
+                                  printed_ == before ? Form::explained_values : Form::values);
         }
         before += sections.size();
     };

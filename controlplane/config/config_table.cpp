@@ -76,7 +76,7 @@ constexpr std::array<SectionRow, kSectionKinds> kSections = {{
     {SectionKind::tenant,
      "tenant",
      "NAME",
-     "billing",
+     "default",
      "A group of agents that authenticate with a shared secret, with their permissions and "
      "quotas."},
 }};
@@ -165,7 +165,8 @@ std::string allowed_text(const KeyRow& key) {
                    : key.rule == TextRule::ipv6 ? "a unicast IPv6 address"
                                                 : "a unicast IPv4 or IPv6 address";
         case KeyType::prefixes:
-            return "ADDRESS/LENGTH, separated by commas; at most " + std::to_string(key.max);
+            return std::string(key.rule == TextRule::network ? "ADDRESS or " : "") +
+                   "ADDRESS/LENGTH, separated by commas; at most " + std::to_string(key.max);
         case KeyType::texts:
             return allowed_items(key);
         case KeyType::flags:
@@ -179,6 +180,8 @@ std::string allowed_text(const KeyRow& key) {
             return std::string(kLegalName);
         case TextRule::path:
             return "an absolute path, " + bytes;
+        case TextRule::path_or_off:
+            return "off, or an absolute path, " + bytes;
         case TextRule::device:
             return "socket, a PCI address as in 0000:03:00.0, or a vdev as in net_tap0,iface=tap0";
         case TextRule::capability:

@@ -83,6 +83,8 @@ enum class TextRule : std::uint8_t {
     endpoint,     // ADDRESS or ADDRESS:PORT of a host
     ip_route,     // for lists: PREFIX via GATEWAY ...
     ip_address,   // for lists
+    network,      // for lists: ADDRESS or ADDRESS/LENGTH, of any hosts
+    path_or_off,
 };
 
 using Target = std::variant<SystemConfig*,
@@ -148,6 +150,7 @@ struct KeyRow {
     std::string_view example{};         // for --print-defaults if there is no default
     std::string_view help{};            // one or more sentences
     std::string_view socket_default{};  // what apply_socket_defaults() sets, in words
+    std::string_view access_default{};  // what apply_access_defaults() sets, in words
 
     // Reads `text` into the field. Returns the error; empty: none.
     std::string (*read)(const KeyRow& key, std::string_view text, Target target) = nullptr;
@@ -156,6 +159,11 @@ struct KeyRow {
     // The default; empty: not set.
     std::string (*initial)() = nullptr;
 };
+
+// Whether initial() is what a file without the key gets.
+[[nodiscard]] constexpr bool has_fixed_default(const KeyRow& key) noexcept {
+    return !key.required && key.access_default.empty();
+}
 
 [[nodiscard]] constexpr bool is_compared(const KeyRow& key) noexcept {
     return key.compared == Compared::yes ||

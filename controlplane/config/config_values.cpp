@@ -94,6 +94,8 @@ Why check_text(const KeyRow& key, std::string_view text) {
             return is_legal_name(text) ? "" : "invalid name";
         case TextRule::path:
             return text.front() == '/' ? "" : "not an absolute path";
+        case TextRule::path_or_off:
+            return text.front() == '/' || lower_case(text) == "off" ? "" : "not an absolute path";
         case TextRule::device:
             return is_device(text) ? "" : "not a device";
         case TextRule::capability:
@@ -113,6 +115,7 @@ Why check_text(const KeyRow& key, std::string_view text) {
         case TextRule::own_address:
         case TextRule::ip_route:
         case TextRule::ip_address:
+        case TextRule::network:
             return {};
     }
     return {};
@@ -194,7 +197,7 @@ Why read_value(const KeyRow& /*key*/, std::string_view text, bool& out) {
 Why read_value(const KeyRow& key, std::string_view text, std::string& out) {
     Why why = check_text(key, text);
     if (why.empty()) {
-        out = text;
+        out = key.rule == TextRule::path_or_off && text.front() != '/' ? "" : text;
     }
     return why;
 }
@@ -263,12 +266,16 @@ Why read_value(const KeyRow& key, std::string_view text, std::vector<Prefix>& ou
     for (const std::string_view item : items_of(text)) {
         // The device decides whether a length is needed, and it may stand in a later line.
         const std::optional<IpAddress> alone = IpAddress::from_text(item);
-        const std::optional<Prefix> prefix = alone ? Prefix{*alone, 0} : Prefix::from_text(item);
+        const bool is_network = key.rule == TextRule::network;
+        const std::optional<Prefix> prefix =
+            alone ? Prefix{*alone, static_cast<std::uint8_t>(is_network ? alone->size() * 8 : 0)}
+                  : Prefix::from_text(item);
         const std::string shown = "'" + std::string(item.substr(0, 60)) + "'";
-        if (!prefix || (prefix->length == 0 && !alone)) {
+        if (!prefix || (prefix->length == 0 && !alone && !is_network)) {
             return shown + " is not ADDRESS/LENGTH";
         }
-        if (!prefix->address.is_host_or_loopback() && !(alone && alone->is_any())) {
+        const bool is_wildcard = is_network ? !alone : alone && alone->is_any();
+        if (!prefix->address.is_host_or_loopback() && !is_wildcard) {
             return shown + " is not a unicast address";
         }
         prefixes.push_back(*prefix);

@@ -235,19 +235,6 @@ void IdentityModule::report(Json& snapshot) {
     snapshot["port_tokens"] = std::move(shown["ports"]);
 }
 
-void IdentityModule::advise(std::vector<Advice>& advice) const {
-    const routing::TokenCounts& tokens = parts_.tables.rib().tokens();
-    if (const std::uint32_t count = tokens.of_secret(routing::Credentials::kUnknownSecret);
-        count > 0) {
-        advice.push_back(
-            {AdviceKind::unknown_secrets,
-             "",
-             std::to_string(count) +
-                 " agents have a secret that matches no tenant, and run as @anonymous without a "
-                 "tenant's limits; see show agents --wide, or set identity = token"});
-    }
-}
-
 // The log sums up the lines of one cause.
 void IdentityModule::tell_refusals() {
     for (const RefusedRequest& refused : authenticator_.refusals().take_new()) {

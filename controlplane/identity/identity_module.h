@@ -62,7 +62,6 @@ class IdentityModule final : public Module {
     }
 
     void report(Json& snapshot) override;
-    void advise(std::vector<Advice>& advice) const override;
 
     void begin_drain(std::uint64_t /*now_ms*/) override { ownership_.set_draining(); }
 

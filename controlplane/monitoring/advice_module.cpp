@@ -24,7 +24,7 @@ constexpr MetricGroup kAdviceMetricGroups[] = {{11, kAdviceMetrics}};
 const ModuleInterface AdviceModule::kInterface{.metrics = kAdviceMetricGroups};
 
 std::vector<Advice> AdviceModule::current() const {
-    std::vector<Advice> advice = advice_on_file(parts_.config);
+    std::vector<Advice> advice;
     for (const auto& module : parts_.modules.all()) {
         module->advise(advice);
     }

@@ -127,7 +127,8 @@ std::int64_t strength_of(const KeyRow& key, const std::string& value) {
 void add_edge_ports(const Config& config, std::map<std::uint16_t, Lines>& all) {
     for (const KeyRow& key : config_keys(SectionKind::port)) {
         std::map<std::int64_t, std::string> values;  // by strength
-        for (const PortConfig& port : config.ports) {
+        for (PortConfig port : config.ports) {
+            port.own_host_only = false;  // so that its identity is written
             if (is_compared(key) && port.role == dataplane::Role::edge) {
                 values.emplace(strength_of(key, key.write(&port)), key.write(&port));
             }
