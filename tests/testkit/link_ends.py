@@ -75,7 +75,7 @@ def two_hosts(lab, mtu=1500, address="10.9.0.1"):
         space.address("eth0", f"10.9.0.{number}/24")
         space.address("eth0", f"fd09::{number}/64")
         space.ip("link", "set", "eth0", "mtu", mtu)
-    router = listening_router(lab, home, ":4747")
+    router = listening_router(lab, home, ":4747", "--allow-anyone")
     return Host(lab, home, router=router), Host(lab, away, "--router", address, router=router)
 
 

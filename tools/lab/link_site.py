@@ -54,7 +54,7 @@ class Program:
         return self
 
 
-def listening_router(lab: Laboratory, space: Namespace, address: str) -> Router:
+def listening_router(lab: Laboratory, space: Namespace, address: str, *options: object) -> Router:
     """Its run folder is the laboratory's. In a shared one it would find the agents of an earlier
     router, since Linux uses the numbers of namespaces again."""
     name = f"r{len(lab.routers)}"
@@ -62,12 +62,12 @@ def listening_router(lab: Laboratory, space: Namespace, address: str) -> Router:
                            "-ec", 'mount -t tmpfs none /run; exec "$@"', "sh")
     router = ListeningRouter(program(lab.build, "posthaste"), name, lab.folder / name, prefix)
     lab.routers.append(router)
-    router.start("--listen", address)
+    router.start("--listen", address, *options)
     return router
 
 
 class LinkSite:
-    """`sockets`: the router is `posthaste --listen`, instead of one with af_packet ports.
+    """`sockets`: the router is an open `posthaste --listen`, instead of one with af_packet ports.
     `idle_sleep_us`: for the latter. With the default of 0, its worker occupies a CPU.
 
     Providers allow only the key of `callers`, and callers trust only the providers' keys."""
@@ -111,7 +111,7 @@ class LinkSite:
             made: Router = self.lab.router("r", [*ports, *self._settings],
                                            self.router_space).start()
             return made
-        return listening_router(self.lab, self.router_space, f":{ROUTER_PORT}")
+        return listening_router(self.lab, self.router_space, f":{ROUTER_PORT}", "--allow-anyone")
 
     def serve(self, number: int, *command: object) -> list[Program]:
         """Starts a server on each provider, and waits until it listens on that port."""

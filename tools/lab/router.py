@@ -13,6 +13,7 @@ from typing import Any
 
 from lab.clock import REAL_CLOCK
 from lab.namespaces import run
+from lab.open_values import with_open_values
 from lab.timing import HANG_SECONDS
 
 START_SECONDS = STOP_SECONDS = HANG_SECONDS
@@ -83,12 +84,18 @@ class Router:
     the pools are full only at the end; then the router counts itself, and its status says it.
     `idle_sleep_us`: so late a worker may see a frame; the shorter, the more of a CPU it takes.
     `card`: the router's devices get the habits of this driver; see tests/support/stand_in_card.h.
+
+    The file admits anyone unless the sections say otherwise; see open_values.py. With
+    `product_defaults=True` it gets no such keys. That option of a Laboratory, or the marker
+    `product_defaults` on a test with the fixture `lab`, applies to all of its routers.
     """
     clock = REAL_CLOCK
 
     def __init__(self, binary, name, folder, sections, namespace=None, lends=False,
-                 idle_sleep_us=50, card=os.environ.get("POSTHASTE_STAND_IN")):
-        self.binary = pathlib.Path(binary)
+                 idle_sleep_us=50, card=os.environ.get("POSTHASTE_STAND_IN"),
+                 product_defaults=False):
+        self._binary = pathlib.Path(binary)
+        self.product_defaults = product_defaults
         self.name = name
         self.namespace = namespace
         self.folder = pathlib.Path(folder)
@@ -105,6 +112,18 @@ class Router:
         self.idle_sleep_us = idle_sleep_us
         self.configure(sections)
 
+    @property
+    def binary(self) -> pathlib.Path:
+        """The program of the next launch. The ini is rewritten if it needs other words."""
+        return self._binary
+
+    @binary.setter
+    def binary(self, path: pathlib.Path) -> None:
+        before = self._ini_text()
+        self._binary = pathlib.Path(path)
+        if (text := self._ini_text()) != before:
+            self.ini.write_text(text, encoding="utf-8")
+
     def configure(self, sections):
         """Writes the ini anew; a running router reads it at reload()."""
         merged: dict[str, dict[str, Any]] = {
@@ -115,7 +134,13 @@ class Router:
         for header, keys in sections:
             merged.setdefault(header, {}).update(keys)
         self.sections = list(merged.items())
-        self.ini.write_text(ini_text(self.sections), encoding="utf-8")
+        self.ini.write_text(self._ini_text(), encoding="utf-8")
+
+    def _ini_text(self) -> str:
+        # A simulated router has no program.
+        binary = self.binary if self.binary.is_file() else None
+        return str(ini_text(self.sections if self.product_defaults
+                            else with_open_values(self.sections, binary)))
 
     # The process.
 

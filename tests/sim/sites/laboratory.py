@@ -30,9 +30,11 @@ class VirtualRouter(Router):
     clock: Simulator
     process: Any
 
-    def __init__(self, lab: VirtualLaboratory, name: str, sections: Any, host: VirtualHost) -> None:
+    def __init__(self, lab: VirtualLaboratory, name: str, sections: Any, host: VirtualHost,
+                 product_defaults: bool) -> None:
         self.clock, self._tick, self._number = lab.clock, lab.tick, len(lab.routers) + 1
-        super().__init__("posthaste", name, lab.folder / name, sections, host, idle_sleep_us=0)
+        super().__init__("posthaste", name, lab.folder / name, sections, host, idle_sleep_us=0,
+                         product_defaults=product_defaults)
 
     def configure(self, sections: Any) -> None:
         self.cpus = [0, 1, 2]
@@ -87,8 +89,10 @@ class VirtualLaboratory(Laboratory):
         made = self.namespaces[name] = VirtualHost(self.sockets, name, self.namespaces)
         return made
 
-    def router(self, name: str, sections: Any, namespace: Any = None, **_: Any) -> VirtualRouter:
-        made = VirtualRouter(self, name, sections, namespace)
+    def router(self, name: str, sections: Any, namespace: Any = None,
+               **options: Any) -> VirtualRouter:
+        made = VirtualRouter(self, name, sections, namespace,
+                             (self.options | options).get("product_defaults", False))
         self.routers.append(made)
         return made
 
