@@ -107,8 +107,8 @@ def add_rules(site: Site) -> None:
     for number in site.numbers:
         site.configure(number, {
             f"tenant {tenant}": {"secret_file": site.secret_files[tenant], "ids": f"{tenant}111*",
-                                 "capabilities": f"{tenant}/*", "exclusive": True,
-                                 "accept_from": others, **RATE_LIMITS}
+                                 "capabilities": f"{tenant}/*", "accept_from": others,
+                                 **RATE_LIMITS}
             for tenant, others in ACCEPTED.items()})
 
 

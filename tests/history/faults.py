@@ -56,7 +56,8 @@ def links_of(router: int) -> tuple[tuple[int, int], ...]:
 
 def reload_all(site: Site, _: Processes) -> Fault:
     expression = site.lab.dice.randbytes(8).hex()
-    return site.faults.reconfigure({"policy more": {"expression": expression}}, *site.numbers)
+    return site.faults.reconfigure({"policy more": {"expression": expression, "action": "count"}},
+                                   *site.numbers)
 
 
 def flap_edge(site: Site, _: Processes) -> Fault:

@@ -22,12 +22,16 @@ def is_loopback(addresses: Any) -> bool:
         return False
 
 
-def open_values_of(kind: str, keys: Mapping[str, Any], has_tenants: bool) -> dict[str, str]:
+def has_tenants(sections: Iterable[Section]) -> bool:
+    return any(header.startswith("tenant ") for header, _ in sections)
+
+
+def open_values_of(kind: str, keys: Mapping[str, Any], tenants: bool) -> dict[str, str]:
     """The keys of one section whose defaults would be closed."""
     if kind == "port" and keys.get("role", "edge") == "edge":
         if keys.get("identity", "open") != "open":
             return {"source_check": "strict"}
-        if has_tenants or keys.get("device") != "socket" or not is_loopback(keys.get("addresses")):
+        if tenants or keys.get("device") != "socket" or not is_loopback(keys.get("addresses")):
             return {"identity": "open"}
     if kind == "tenant":
         return {"accept_from": "@anyone"} | ({"exclusive": "no"} if "capabilities" in keys else {})
@@ -52,10 +56,10 @@ def with_open_values(sections: Iterable[Section],
     A cluster on loopback gets nothing, and neither does a socket port on loopback in a file
     without tenants. If `binary` is a router of the last release, NEW_WORDS are left out."""
     given = list(sections)
-    has_tenants = any(header.startswith("tenant ") for header, _ in given)
+    tenants = has_tenants(given)
     made = []
     for header, keys in given:
-        added = open_values_of(header.partition(" ")[0], keys, has_tenants)
+        added = open_values_of(header.partition(" ")[0], keys, tenants)
         keys = keys | {key: value for key, value in added.items() if key not in keys}
         for key, word in NEW_WORDS.items():
             if keys.get(key) == word and binary and not knows_new_words(binary):

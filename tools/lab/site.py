@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A site as the pages recommend it, with the router's default timers.
 
-Its routers have a keyring, a store, a shared address, two tenants, tags and a drop policy. Router 1
-has the highest VRRP priority. Router N has the last number N in each network:
+Its routers have a keyring, a store, a shared address, two tenants and a drop policy. Access is left
+at the router's defaults: tokens, tags, exclusive capabilities, and tenants that accept only
+themselves. If changes remove all tenants, the edge ports are open.
+
+Router 1 has the highest VRRP priority. Router N has the last number N in each network:
 
     edge     10.7.0.0/24   shared address .100, hosts from .11, gateway .254
     fabric   10.0.0.0/24
@@ -28,6 +31,7 @@ from typing import Any
 
 from .laboratory import Laboratory, port
 from .namespaces import Namespace, link
+from .open_values import has_tenants, with_open_values
 from .router import Router, af_packet
 from .site_agent import SiteAgent
 from .site_faults import Faults
@@ -105,15 +109,15 @@ class Site:
             space.address("fabric", f"10.0.0.{number}/24")
             space.ip("route", "add", "default", "via", GATEWAY)
         self.private_file(f"r{number}.keyring", self._key)
-        router: Router = self.lab.router(f"r{number}", self.sections(number), space)
+        router: Router = self.lab.router(f"r{number}", self.sections(number), space,
+                                         product_defaults=True)
         return router
 
     def sections(self, number: int) -> list[tuple[str, dict[str, Any]]]:
         folder = self.lab.folder
         made: dict[str, dict[str, Any]] = dict([
             ("system", {"drain_ms": DRAIN_MS}),
-            port("edge", "edge", [f"10.7.0.{number}/24"], gateway=GATEWAY, identity="token",
-                 source_check="tag", shared_address=SHARED,
+            port("edge", "edge", [f"10.7.0.{number}/24"], gateway=GATEWAY, shared_address=SHARED,
                  shared_address_priority=max(250 - 50 * number, 50 - number)),
             *(port(name, "fabric", [f"{prefix}.{number}/24"])
               for name, prefix in (("fabric", "10.0.0"), ("second", "10.0.1"))
@@ -142,8 +146,9 @@ class Site:
                     made.pop(header, None)
                 else:
                     made.setdefault(header, {}).update(keys)
-        return [(header, {key: value for key, value in keys.items() if value is not None})
-                for header, keys in made.items()]
+        sections = [(header, {key: value for key, value in keys.items() if value is not None})
+                    for header, keys in made.items()]
+        return sections if has_tenants(sections) else with_open_values(sections)
 
     def configure(self, number: int, changes: Changes) -> None:
         """Adds changes to one router's ini file. A running router needs a reload after it."""

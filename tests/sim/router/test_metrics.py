@@ -10,7 +10,7 @@ import pytest
 
 from lab.laboratory import client
 from lab.metrics import FALLS, RISES, moving
-from lab.site import FORBIDDEN, R1, R2, new_id
+from lab.site import FORBIDDEN, R1, R2, TENANTS, new_id
 from sim.sites.agents import Traffic
 from sim.sites.in_tests import virtual_laboratory
 from sim.sites.run import opened
@@ -18,9 +18,10 @@ from sim.sites.scenario import Scenario
 from sim.sites.virtual_site import VirtualSite
 
 TESTS = pathlib.Path(__file__).resolve().parents[2]
-OPEN = {"port edge": {"identity": None, "source_check": None, "shared_address": None,
-                      "shared_address_priority": None, "gateway": None},
-        "cluster": {"routers_max": 4}}
+OPEN = {"port edge": {"identity": "open", "shared_address": None, "shared_address_priority": None,
+                      "gateway": None},
+        "cluster": {"routers_max": 4},
+        **{f"tenant {name}": {"accept_from": "@anyone", "exclusive": False} for name in TENANTS}}
 ETHERNET_IP_UDP = 42
 
 
@@ -244,7 +245,7 @@ def test_access_rules(whole):
 
 def test_too_many_ways_back(whole):
     site, router, agents = whole
-    site.faults.reconfigure({**OPEN, "cluster": {}, "port edge": {"identity": "open"}}, 1)
+    site.faults.reconfigure({"port edge": {"identity": "open", "source_check": "tag"}}, 1)
     caller = agents.guest("caller", R1, tenant="c")
     site.secret_files["d"] = ""
     stranger = agents.guest("stranger", R1, tenant="d").opened()

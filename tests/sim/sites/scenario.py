@@ -100,10 +100,11 @@ class Scenario:
             "agents": {"reply_permissions_max": self.reply_permissions or None},
             "cluster": {"routers_max": 8, "claims_max": 4_096},
             "port fabric": {"queues": self.fabric_queues},
-            "port edge": {"queues": self.edge_queues, "source_check": "tag" if self.tags else None}}
+            "port edge": {"queues": self.edge_queues,
+                          "source_check": None if self.tags else "strict"}}
         changes |= {} if self.store else {"store": None}
         changes |= {} if self.policy else {"policy passwords": None}
-        changes |= {f"tenant {tenant}": dict.fromkeys(("accept_from", *RATE_LIMITS))
+        changes |= {f"tenant {tenant}": {"accept_from": "@anyone", **dict.fromkeys(RATE_LIMITS)}
                     for tenant in ACCEPTED if not self.rules}
         if self.conditions:
             site.add_crowd()

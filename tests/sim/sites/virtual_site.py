@@ -167,7 +167,8 @@ class VirtualSite(Site):
             del edge["members"]
             edge["device"] = af_packet("edge")
         if self._has_crowd:
-            header, keys = port(INTERFACE, "edge", [f"{router_address(number)}/24"])
+            header, keys = port(INTERFACE, "edge", [f"{router_address(number)}/24"],
+                                identity="open")
             if number in self.sockets:
                 keys.update(device="socket", addresses=router_address(number))
             sections.append((header, keys))
