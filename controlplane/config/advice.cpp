@@ -10,8 +10,8 @@ namespace posthaste::controlplane {
 
 namespace {
 
-constexpr std::array<std::string_view, 4> kRemovedCodes{
-    "open_port", "tenant_without_tags", "no_keyring", "unknown_secrets"};
+constexpr std::array<std::string_view, 5> kRemovedCodes{
+    "router_without_proof", "open_port", "tenant_without_tags", "no_keyring", "unknown_secrets"};
 
 // The names of the sections and the secrets are compared too.
 bool is_compared_key(std::string_view name) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Checks of tenants, and of what ports demand of agents.
 #include <algorithm>
-#include <iterator>
+#include <format>
 #include <map>
 #include <set>
 
@@ -146,27 +146,38 @@ void check_exclusive_lists(const Config& config, Findings& findings) {
 // A default must not take from another tenant the names that its own section grants.
 void check_default_exclusive(const Config& config, Findings& findings) {
     std::vector<TenantConfig> by_default;
-    std::ranges::copy_if(config.tenants, std::back_inserter(by_default), [&](const auto& tenant) {
-        return tenant.exclusive && !findings.has_key(tenant.line.number, "exclusive");
-    });
-    const routing::ExclusiveNames names = exclusive_names_of(by_default, true);
+    std::map<std::string, std::string> tenant_by_rule;
     for (const TenantConfig& tenant : config.tenants) {
-        if (tenant.exclusive || findings.is_broken(tenant.line.number)) {
-            continue;
+        if (tenant.exclusive && tenant.enforce &&
+            !findings.has_key(tenant.line.number, "exclusive")) {
+            by_default.push_back(tenant);
+            for (const std::string& rule : tenant.capabilities) {
+                tenant_by_rule.emplace(rule, tenant.name);
+            }
         }
+    }
+    const routing::ExclusiveNames names = exclusive_names_of(by_default, true);
+    const auto rival_of = [&](const std::string& rule) -> std::string {
+        const std::string beginning = rule.substr(0, rule.find('*'));
+        if (const auto* const wider = names.against(routing::OfferKind::name, beginning, 0)) {
+            return wider->tenant;
+        }
+        const auto next = tenant_by_rule.lower_bound(beginning);
+        const bool covers_next = rule.ends_with('*') && next != tenant_by_rule.end() &&
+                                 next->first.starts_with(beginning);
+        return covers_next ? next->second : "";
+    };
+    for (const TenantConfig& tenant : config.tenants) {
         for (const std::string& rule : tenant.capabilities) {
-            const auto kind =
-                rule.ends_with('*') ? routing::OfferKind::glob : routing::OfferKind::name;
-            const routing::ExclusiveName* const item = names.against(kind, rule, 0);
-            if (item != nullptr) {
-                findings.add(
-                    tenant.line.number,
-                    *find_key(SectionKind::tenant, "capabilities"),
-                    rule + " overlaps the names of tenant " + item->tenant +
-                        ", which is exclusive by default; in [tenant " + item->tenant +
-                        "], set exclusive = no to share them, or exclusive = yes to keep them",
-                    "");
-                break;
+            if (const std::string rival = tenant.exclusive ? "" : rival_of(rule); !rival.empty()) {
+                findings.add(tenant.line.number,
+                             *find_key(SectionKind::tenant, "capabilities"),
+                             std::format("{0} overlaps the names of tenant {1}, which is exclusive "
+                                         "by default; in [tenant {1}], set exclusive = no to share "
+                                         "them, or exclusive = yes to keep them",
+                                         rule,
+                                         rival),
+                             "");
             }
         }
     }

@@ -14,7 +14,7 @@ constexpr const char* kUuid = "11111111-1111-4111-8111-111111111111";
 
 Config base() {
     const auto config = parse_config(
-        "[port edge0]\ndevice = net_null0\naddresses = 10.0.0.1/24\n"
+        "[port edge0]\ndevice = net_null0\naddresses = 10.0.0.1/24\nidentity = open\n"
         "[port fabric0]\ndevice = net_null1\nrole = fabric\naddresses = 172.16.0.1/24\n"
         "[router west]\naddress = 172.16.0.2\n"
         "[route 11111111-1111-4111-8111-111111111111]\nrouter = west\n"

@@ -22,7 +22,7 @@ std::string page_text(const std::string& file) {
     return {std::istreambuf_iterator<char>(stream), {}};
 }
 
-TEST(print_defaults, parses_to_the_defaults_and_one_example_port) {
+TEST(print_defaults, parses_to_the_defaults_and_one_closed_example_port) {
     const auto config = parse_config(print_defaults(), "");
     ASSERT_TRUE(config) << config.error().text;
     Config expected;
@@ -31,7 +31,14 @@ TEST(print_defaults, parses_to_the_defaults_and_one_example_port) {
     port.device = "net_af_packet0,iface=eth1";
     port.addresses = {*routing::Prefix::from_text("192.0.2.1/24"),
                       *routing::Prefix::from_text("2001:db8::1/64")};
+    port.identity = IdentityMode::token;
+    port.source_check = dataplane::SourceCheck::tag;
     expected.ports = {port};
+    TenantConfig tenant;
+    tenant.name = "default";
+    tenant.secret_file = "/var/lib/posthaste/default.secret";
+    tenant.accept_from = {"default"};
+    expected.tenants = {tenant};
     EXPECT_EQ(*config, expected);
 }
 
@@ -110,9 +117,10 @@ TEST(config_table, is_the_contract_in_tests_golden) {
     for (const KeyRow& key : config_keys()) {
         text += std::string(section_row(key.section).word) + "." + std::string(key.name) + " | " +
                 allowed_text(key) + " | " +
-                (key.required            ? "required"
-                 : key.initial().empty() ? "not set"
-                                         : key.initial()) +
+                (key.required                  ? "required"
+                 : !key.access_default.empty() ? std::string(key.access_default)
+                 : key.initial().empty()       ? "not set"
+                                               : key.initial()) +
                 " | " + (key.reloadable ? "reload" : "restart") + "\n";
     }
     const std::string file = "tests/golden/config_keys.txt";

@@ -217,7 +217,7 @@ TEST(config, link_local_prefixes_may_overlap_and_then_the_port_is_named) {
 }
 
 TEST(config, a_link_local_gateway_is_on_every_link_with_ipv6) {
-    const std::string port = "[port f0]\ndevice = net_null0\naddresses = ";
+    const std::string port = "[port f0]\ndevice = net_null0\nidentity = open\naddresses = ";
     const Config config = good(port + "2001:db8::1/64\ngateway6 = fe80::1\n");
     EXPECT_EQ(config.ports[0].gateway6, IpAddress::from_text("fe80::1"));
     EXPECT_FALSE(parse_config(port + "192.0.2.1/24\ngateway6 = fe80::1\n", "-"));
@@ -257,9 +257,10 @@ TEST(config, a_hundred_thousand_routes_are_no_trouble) {
 }
 
 TEST(config, tables_follow_the_agents_unless_their_keys_are_set) {
-    const std::string text = std::string(kTwoFabrics) +
-                             "[agents]\nagents_max = 4000000\n"
-                             "local_agents_max = 2000000\n[cluster]\naddress = 192.0.2.1\n";
+    const std::string text =
+        std::string(kTwoFabrics) +
+        "[agents]\nagents_max = 4000000\n"
+        "local_agents_max = 2000000\n[cluster]\naddress = 192.0.2.1\nkeyring = off\n";
     const Config sized = good(text);
     EXPECT_EQ(sized.cluster.claims_max, 10'000'000U);
     EXPECT_EQ(sized.capabilities.names_max, 400'000U);
@@ -272,15 +273,15 @@ TEST(config, tables_follow_the_agents_unless_their_keys_are_set) {
 
 TEST(config, more_static_agents_than_claims_are_none_a_cluster_can_be_told_of) {
     std::string text = std::string(kTwoFabrics) +
-                       "[port e0]\ndevice = net_null2\nrole = edge\naddresses = 10.0.0.1/24\n"
-                       "[cluster]\naddress = 192.0.2.1\n";
+                       "[port e0]\ndevice = net_null2\nidentity = open\naddresses = 10.0.0.1/24\n"
+                       "[cluster]\naddress = 192.0.2.1\nkeyring = off\n";
     text += sections("agent", 1'025, "port = e0\naddress = 10.0.0.2\n");
     EXPECT_EQ(good(text).static_agents.size(), 1'025U);
     const auto at = text.find("[agent");
     const auto config = parse_config(text.insert(at, "claims_max = 1024\n"), "t");
     ASSERT_FALSE(config);
     EXPECT_EQ(config.error().text,
-              "t:16: [cluster] claims_max = 1024: fewer than the 1025 [agent] sections; "
+              "t:17: [cluster] claims_max = 1024: fewer than the 1025 [agent] sections; "
               "allowed: at least 1025\n");
 }
 
@@ -297,7 +298,7 @@ TEST(load_config, what_cannot_be_read_is_named) {
 TEST(load_config, a_pipe_is_read_to_its_end) {
     int ends[2];
     ASSERT_EQ(pipe(ends), 0);
-    const std::string text = "[port e0]\ndevice = net_null0\naddresses = 10.0.0.1/24\n";
+    const std::string text = "[port e0]\ndevice = socket\naddresses = 127.0.0.1\n";
     ASSERT_EQ(write(ends[1], text.data(), text.size()), static_cast<ssize_t>(text.size()));
     close(ends[1]);
     const auto config = load_config("/proc/self/fd/" + std::to_string(ends[0]));
@@ -309,7 +310,8 @@ TEST(load_config, a_pipe_is_read_to_its_end) {
 TEST(parse_config, nics_get_larger_receive_rings_unless_the_file_fixes_rings_or_memory) {
     const auto ring = [](const std::string& device, const std::string& more) {
         const auto config = parse_config(
-            "[port e0]\ndevice = " + device + "\naddresses = 10.0.0.1/24\n" + more, "a.ini");
+            "[port e0]\nidentity = open\ndevice = " + device + "\naddresses = 10.0.0.1/24\n" + more,
+            "a.ini");
         return config ? config->dataplane.rx_descriptors : 0;
     };
     EXPECT_EQ(ring("0000:03:00.0", ""), 1'024);
@@ -320,7 +322,8 @@ TEST(parse_config, nics_get_larger_receive_rings_unless_the_file_fixes_rings_or_
 
 TEST(parse_config, unset_workers_and_queues_follow_only_cores_that_would_have_no_thread) {
     const auto counts = [](const std::string& port, const std::string& eal) {
-        const Config config = good("[port e0]\n" + port + "\n[eal]\n" + eal + "\n");
+        const Config config =
+            good("[port e0]\nidentity = open\n" + port + "\n[eal]\n" + eal + "\n");
         return std::pair<int, int>(config.dataplane.workers, config.ports.at(0).queues);
     };
     const std::string nic = "device = 0000:03:00.0\naddresses = 10.0.0.1/24";

@@ -140,11 +140,12 @@ TEST(memory_plan, a_cache_is_the_power_of_two_below_what_is_asked_for) {
 }
 
 Config with_automatic_caches(std::uint32_t memory_mb, const std::string& more = "") {
-    return parse_config("[eal]\nmemory_mb = " + std::to_string(memory_mb) +
-                            "\n[lookup]\ntable = no\ncache_kb = auto\n"
-                            "[port a]\ndevice = net_null0\naddresses = 10.0.0.1/24\n" +
-                            more,
-                        "test.ini")
+    return parse_config(
+               "[eal]\nmemory_mb = " + std::to_string(memory_mb) +
+                   "\n[lookup]\ntable = no\ncache_kb = auto\n"
+                   "[port a]\nidentity = open\ndevice = net_null0\naddresses = 10.0.0.1/24\n" +
+                   more,
+               "test.ini")
         .value();
 }
 
