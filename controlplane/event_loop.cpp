@@ -16,7 +16,7 @@
 #include "controlplane/config/socket_defaults.h"
 #include "controlplane/files/write.h"
 #include "controlplane/handover/handover_module.h"
-#include "controlplane/listen/listen_config.h"
+#include "controlplane/identity/secret_files.h"
 #include "controlplane/listen/next_steps.h"
 #include "controlplane/ports/replay_report.h"
 #include "controlplane/process/eal.h"
@@ -168,10 +168,14 @@ int EventLoop::run(const std::function<void()>& ready) {
 void EventLoop::greet() {
     const Config& config = router_.config();
     if (has_file(config)) {
+        if (const std::string file = default_secret_file(config); !file.empty()) {
+            log_notice("tenant default: the secret is in " + file +
+                       "; give each agent a copy, and pass it as --secret-file FILE, or as the "
+                       "client library's secret file");
+        }
         return;
     }
     log_flush_all();  // the log shares the terminal
-    static_cast<void>(write_all(STDERR_FILENO, open_port_warning(config)));
     static_cast<void>(write_all(STDOUT_FILENO, next_steps(config, admin_path(config))));
 }
 

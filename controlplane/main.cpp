@@ -8,6 +8,7 @@
 #include <csignal>
 #include <cstdio>
 #include <string_view>
+#include <utility>
 
 #include "controlplane/event_loop.h"
 #include "controlplane/identity/secret_files.h"
@@ -95,16 +96,19 @@ int main(int argc, char** argv) {
     // First: signals that come from now on wait for the event loop, and all threads inherit the
     // mask.
     const SignalSource signals;
-    const auto config = config_of(*options).and_then(with_secrets);
+    auto config = config_of(*options);
+    if (config.has_value()) {
+        keep_process_small(*config);
+        set_log_level(options->log_level.value_or(config->system.log_level));
+        config = with_default_secret_file(nullptr, std::move(*config)).and_then(with_secrets);
+    }
     if (!config.has_value()) {
-        std::fputs(config.error().text.c_str(), stderr);
-        return config.error().exit_code;
+        log_flush_all();
+        return say({config.error().exit_code, {}, config.error().text});
     }
     if (getpid() == 1) {
         std::signal(SIGCHLD, SIG_IGN);  // so the kernel reaps the orphans of a container
     }
-    keep_process_small(*config);
-    set_log_level(options->log_level.value_or(config->system.log_level));
     const int code = run_router(*options, *config, signals);
     log_flush_all();
     return code;

@@ -26,6 +26,7 @@ constexpr const char* kExamples =
     "Examples:\n"
     "  posthaste --listen 127.0.0.1:4747            a router for this machine; needs no file or "
     "root\n"
+    "  posthaste --listen :4747 --secret-file FILE  for all hosts; agents need a copy of FILE\n"
     "  posthaste --print-defaults > posthaste.ini   every key, with its meaning and default\n"
     "  posthaste --check posthaste.ini              exit status 0: valid, 1: syntax error, 2: "
     "refused\n"
@@ -58,6 +59,8 @@ std::string unknown_word(const std::string& word) {
     }
     constexpr std::string_view known[] = {"--config",
                                           "--listen",
+                                          "--secret-file",
+                                          "--allow-anyone",
                                           "--check",
                                           "--elsewhere",
                                           "--print-defaults",
@@ -87,10 +90,12 @@ struct Words {  // filled by CLI11
     std::string config_option;
     std::string config_positional;
     std::vector<std::string> listen;
+    std::string secret_file;
     std::string check;
     std::string plan;
     std::string log_level;
     std::string exit_when_idle_ms;
+    bool allow_anyone = false;
     bool elsewhere = false;
     bool replace = false;
 };
@@ -122,6 +127,8 @@ std::expected<Options, Answer> with_source(Options options,
                 "port with device = socket"));
         }
         options.listen = words.listen;
+        options.secret_file = words.secret_file;
+        options.allow_anyone = words.allow_anyone;
         return options;
     }
     if (options.action != Action::run) {
@@ -141,6 +148,22 @@ std::expected<Options, Answer> with_source(Options options,
         return std::unexpected(refused("no configuration file given"));
     }
     return options;
+}
+
+// Empty if --secret-file and --allow-anyone are used correctly.
+std::string admission_error(const Words& words, const CLI::App& app) {
+    const bool has_secret = app.count("--secret-file") > 0;
+    if (has_secret && words.allow_anyone) {
+        return "--secret-file and --allow-anyone cannot be combined";
+    }
+    if (has_secret && words.listen.empty()) {
+        return "--secret-file requires --listen; in a file, write [tenant default] with "
+               "secret_file";
+    }
+    if (words.allow_anyone && words.listen.empty()) {
+        return "--allow-anyone requires --listen; in a file, give the port identity = open";
+    }
+    return has_secret && words.secret_file.empty() ? "--secret-file needs the name of a file" : "";
 }
 
 std::expected<Options, Answer> to_options(const Words& words, const CLI::App& app) {
@@ -185,6 +208,9 @@ std::expected<Options, Answer> to_options(const Words& words, const CLI::App& ap
     if (words.elsewhere && !check) {
         return std::unexpected(refused("--elsewhere requires --check"));
     }
+    if (const std::string why = admission_error(words, app); !why.empty()) {
+        return std::unexpected(refused(why));
+    }
     options.elsewhere = words.elsewhere;
     options.replace = words.replace;
     if (words.replace && options.action != Action::run) {
@@ -213,10 +239,20 @@ void declare_options(CLI::App& app, Words& words, bool listens) {
                    words.listen,
                    "Run on a UDP socket without a configuration file: 127.0.0.1:4747, [::1]:4747, "
                    "localhost, or :4747 for all addresses; defaults to 127.0.0.1 and port 4747; "
-                   "port 0 selects a free port; repeatable")
+                   "port 0 selects a free port; repeatable. Beyond loopback, add --secret-file or "
+                   "--allow-anyone")
         ->allow_extra_args(false)
         ->delimiter(',')
         ->type_name("ADDRESS");
+    app.add_option("--secret-file",
+                   words.secret_file,
+                   "With --listen: admit only agents that have the secret in FILE, which is "
+                   "created if it does not exist")
+        ->type_name("FILE");
+    app.add_flag("--allow-anyone",
+                 words.allow_anyone,
+                 "With --listen: let anyone who reaches the port, also through a gate, register, "
+                 "offer any capability and call every agent");
     add_reader("--check",
                words.check,
                "Check that a router can start on this host with this file (or with --listen), "

@@ -28,8 +28,10 @@ enum class Action : std::uint8_t {
 
 struct Options {
     Action action = Action::run;
-    std::string config_path{};            // run, check, print_plan
-    std::vector<std::string> listen{};    // the values of --listen, in place of a file
+    std::string config_path{};          // run, check, print_plan
+    std::vector<std::string> listen{};  // the values of --listen, in place of a file
+    std::string secret_file{};          // with --listen: the secret that agents need; empty: none
+    bool allow_anyone = false;          // with --listen: admit agents of any host without a secret
     std::optional<LogLevel> log_level{};  // overrides [system] log_level, also after a reload
     bool replace = false;                 // run: take over from the running process of this name
     bool elsewhere = false;               // --check: the file is for another machine

@@ -368,6 +368,7 @@ std::expected<Config, ConfigError> config_of(const Options& options) {
         return load_config(options.config_path, has_ample_memory);
     }
     return listen_config(options.listen,
+                         {.secret_file = options.secret_file, .allow_anyone = options.allow_anyone},
                          options.elsewhere               ? ListenPurpose::elsewhere
                          : options.action != Action::run ? ListenPurpose::check
                          : options.replace               ? ListenPurpose::replace
@@ -392,10 +393,11 @@ Answer check_file(const Options& options) {
     const Machine machine = options.elsewhere ? Machine::other
                             : runs            ? Machine::running
                                               : Machine::free;
-    std::string warnings = open_port_warning(*config);
+    std::string warnings;
     std::string errors = as_lines(find_start_problems(*config, machine));
-    if (const auto whole = options.elsewhere ? config : with_secrets(*config); !whole) {
-        errors += whole.error().text;
+    const auto secrets = options.elsewhere ? std::string() : check_secrets(*config);
+    if (!secrets) {
+        errors += secrets.error().text;
     }
     if (!errors.empty() && machine != Machine::other && has_file(*config)) {
         errors += config->path + ": use --elsewhere if the file is for another machine\n";
@@ -407,7 +409,6 @@ Answer check_file(const Options& options) {
     if (!errors.empty()) {
         return {kExitMeaning, {}, errors};
     }
-    warnings += rule_warning_lines(policies->warnings);
     warnings += address_and_capture_warnings(*config, machine);
     MemoryPlan plan = plan_memory(*config);
     warnings += machine == Machine::other ? "" : place_here(*config, machine, plan);
@@ -432,10 +433,10 @@ Answer check_file(const Options& options) {
                                        " is running and holds this memory; free memory was not "
                                        "checked)"
                                  : "";
-    return {
-        0,
-        config->path + ": ok" + note + "\n" + summarize(*config, plan) + access_summary(*config),
-        warnings};
+    return {0,
+            config->path + ": ok" + note + "\n" + summarize(*config, plan) +
+                access_summary(*config) + *secrets,
+            warnings};
 }
 
 Answer print_plan(const Options& options) {

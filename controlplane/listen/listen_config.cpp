@@ -6,14 +6,16 @@
 
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
+#include <format>
 #include <vector>
 
 #include "controlplane/cluster/address_check.h"
 #include "controlplane/cluster/cluster_text.h"
 #include "controlplane/cluster/kernel_address.h"
+#include "controlplane/config/access_defaults.h"
 #include "controlplane/config/endpoint_text.h"
 #include "controlplane/config/loopback_mtu.h"
-#include "controlplane/config/port_addresses.h"
 #include "controlplane/config/socket_defaults.h"
 #include "controlplane/files/user_folder.h"
 #include "controlplane/listen/listen_addresses.h"
@@ -29,8 +31,8 @@ constexpr unsigned kFreePortTries = 8;  // a free port of one address may be tak
 
 using ListenPorts = std::vector<ListenPort>;
 
-// The first port has the UDP port of [dataplane].
-std::string port_sections(const ListenPorts& ports) {
+// The first port has the UDP port of [dataplane]. Each section ends with `more_keys`.
+std::string port_sections(const ListenPorts& ports, std::string_view more_keys = {}) {
     std::string text;
     for (std::size_t i = 0; i < ports.size(); ++i) {
         text += "[port local" + (i == 0 ? "" : std::to_string(i + 1)) +
@@ -39,6 +41,7 @@ std::string port_sections(const ListenPorts& ports) {
             text += address.to_text() + (address == ports[i].addresses.back() ? "\n" : ", ");
         }
         text += i == 0 ? "" : "udp_port = " + std::to_string(ports[i].port) + '\n';
+        text += more_keys;
     }
     return text;
 }
@@ -60,12 +63,38 @@ unsigned http_port_beside(std::uint16_t udp_port) {
     return udp_port + distance <= UINT16_MAX ? udp_port + distance : udp_port - distance;
 }
 
-std::string listen_ini(const ListenPorts& ports, const std::string& run_dir) {
+// An ini value cannot hold every path, so the tenant's secret_file is a placeholder.
+std::string listen_ini(const ListenPorts& ports,
+                       const ListenAdmission& admission,
+                       const std::string& run_dir) {
     const std::uint16_t first = ports.front().port;
     return "[system]\nname = " + listen_name(ports) + "\nrun_dir = \"" + run_dir +
            "\"\n[dataplane]\nudp_port = " + std::to_string(first) +
            "\n[http]\nlisten = 127.0.0.1:" + std::to_string(http_port_beside(first)) + '\n' +
-           port_sections(ports);
+           port_sections(ports, admission.allow_anyone ? "identity = open\n" : "") +
+           (admission.secret_file.empty()
+                ? ""
+                : std::format(
+                      "[tenant {}]\nsecret_file = {}\n", kDefaultTenant, kDefaultSecretFile));
+}
+
+std::expected<void, std::string> check_admission(const ListenPorts& ports,
+                                                 const ListenAdmission& admission) {
+    if (admission.allow_anyone || !admission.secret_file.empty()) {
+        return {};
+    }
+    for (const ListenPort& listen : ports) {
+        for (const routing::IpAddress& address : listen.addresses) {
+            if (!address.is_loopback()) {
+                return std::unexpected(
+                    "--listen " + text_of(address, listen.port) +
+                    ": other hosts can reach this address, so say who may register: add "
+                    "--secret-file FILE to require a secret (the router creates a missing FILE), "
+                    "or --allow-anyone to admit anyone");
+            }
+        }
+    }
+    return {};
 }
 
 std::string bind_advice(int error) {
@@ -138,6 +167,7 @@ std::expected<ListenPorts, std::string> usable_ports(ListenPorts ports,
 }  // namespace
 
 std::expected<Config, ConfigError> listen_config(std::span<const std::string> words,
+                                                 const ListenAdmission& admission,
                                                  ListenPurpose purpose) {
     const auto refusal = [](int exit_code, const std::string& why) {
         return std::unexpected(ConfigError{exit_code, "posthaste: " + why + '\n'});
@@ -149,6 +179,9 @@ std::expected<Config, ConfigError> listen_config(std::span<const std::string> wo
     if (!listen) {
         return refusal(kExitMeaning, listen.error());
     }
+    if (const auto admits = check_admission(*listen, admission); !admits) {
+        return refusal(kExitMeaning, admits.error());
+    }
     const auto run_dir =
         purpose == ListenPurpose::elsewhere ? user_folders().front() : choose_user_folder();
     if (!run_dir) {
@@ -158,28 +191,19 @@ std::expected<Config, ConfigError> listen_config(std::span<const std::string> wo
     if (!ports) {
         return refusal(machine_code, ports.error());
     }
-    return parse_config(listen_ini(*ports, *run_dir), std::string(kListenPath), has_ample_memory);
-}
-
-std::string open_port_warning(const Config& config) {
-    if (has_file(config)) {
-        return {};
-    }
-    std::string open;
-    for (const PortConfig& port : config.ports) {
-        for (const routing::Prefix& own : port.addresses) {
-            if (!own.address.is_loopback()) {
-                open +=
-                    (open.empty() ? "" : ", ") + text_of(own.address, udp_port_of(config, port));
-            }
+    auto config = parse_config(
+        listen_ini(*ports, admission, *run_dir), std::string(kListenPath), has_ample_memory);
+    if (config && !admission.secret_file.empty()) {
+        std::error_code error;
+        config->tenants.front().secret_file =
+            std::filesystem::absolute(admission.secret_file, error);
+        if (error) {
+            return refusal(machine_code,
+                           "--secret-file " + admission.secret_file +
+                               ": cannot find the current directory: " + error.message());
         }
     }
-    if (open.empty()) {
-        return {};
-    }
-    return "posthaste: warning: the port is open to all at " + open +
-           ". Whoever can reach it may register agents, offer any capability and send to every "
-           "agent. Listen on 127.0.0.1, or set `identity` in a configuration file.\n";
+    return config;
 }
 
 }  // namespace posthaste::controlplane

@@ -18,11 +18,15 @@ enum class ListenPurpose : std::uint8_t {
     elsewhere  // nothing is asked of this machine
 };
 
+// Who may register. With neither, only loopback addresses are accepted.
+struct ListenAdmission {
+    std::string secret_file{};  // of [tenant default]; may be relative; empty: no tenant
+    bool allow_anyone = false;
+};
+
 // `words` are the values of --listen. Tries the addresses, and turns port 0 into a free one.
 [[nodiscard]] std::expected<Config, ConfigError> listen_config(std::span<const std::string> words,
+                                                               const ListenAdmission& admission,
                                                                ListenPurpose purpose);
-
-// A line for stderr if other machines can reach a router of --listen; empty otherwise.
-[[nodiscard]] std::string open_port_warning(const Config& config);
 
 }  // namespace posthaste::controlplane

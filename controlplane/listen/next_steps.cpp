@@ -15,6 +15,7 @@
 #include "controlplane/config/endpoint_text.h"
 #include "controlplane/config/port_addresses.h"
 #include "controlplane/files/user_folder.h"
+#include "controlplane/identity/secret_files.h"
 
 namespace posthaste::controlplane {
 
@@ -133,9 +134,14 @@ std::string next_steps(const Config& config, const std::string& socket) {
                     text_of(own.address, udp_port_of(config, port));
         }
     }
-    const std::string router = " --router " + address_for_agents(config);
+    const std::string secret = for_shell(default_secret_file(config));
+    const std::string router = " --router " + address_for_agents(config) +
+                               (secret.empty() ? "" : " --secret-file " + secret);
     return text + " (UDP), for up to " + std::to_string(config.agents.agents_max) +
            " agents. Ctrl-C stops it.\n" +
+           (secret.empty() ? ""
+                           : "Agents need the secret in " + secret +
+                                 ". Copy that file to those on other hosts.\n") +
            heading("In a second terminal, start an agent that answers", agent) + router +
            " serve text/upper -- tr a-z A-Z\n" +
            heading("In a third one, ask it", {agent.command}) + router +
