@@ -229,6 +229,7 @@ bool AgentsModule::poll(Phase phase, std::uint64_t now_ms) {
     switch (phase) {
         case Phase::collect:
             capabilities_.begin_cycle();
+            rib_.age_vacated_sockets(now_ms);
             break;
         case Phase::admit:
             note_refusal();

@@ -13,6 +13,7 @@
 #include "routing/base/mix.h"
 #include "routing/frame/answer_flags.h"
 #include "routing/frame/own_frame.h"
+#include "routing/frame/register_flags.h"
 
 namespace posthaste::controlplane {
 
@@ -78,6 +79,14 @@ std::size_t answer_with(const ControlRequest& request,
                         std::uint16_t reasons = 0) {
     return routing::answer_in_place(
         request.frame, request.view, type, ErrorCode::none, tlvs, reasons);
+}
+
+// A step of the handshake, like a cookie: it is neither logged nor limited by the rate of errors.
+std::size_t ask_for_other_socket(const ControlRequest& request) {
+    const std::vector<std::uint8_t> reason = routing::error_tlv(
+        ErrorCode::conflict, "another agent has this UDP port", answer_room(request.view));
+    return routing::answer_in_place(
+        request.frame, request.view, Type::error, ErrorCode::conflict, reason);
 }
 
 // A client or gate that looks for a better router sends an extended hello.
@@ -254,6 +263,12 @@ Registrar::Served Registrar::serve(ControlRequest& request, std::uint64_t now_ms
     }
     if (draining_ && type == Type::register_agent) {
         return std::unexpected(Refusal{ErrorCode::draining, "this router is shutting down"});
+    }
+    // Before the cookie: clients take a cookie as evidence that the socket is still their own.
+    if (type == Type::register_agent && (request.header.flags & routing::flag::new_socket) != 0 &&
+        rib_.is_socket_of_other(request.from, request.header.source)) {
+        ++counters_.refused[static_cast<std::size_t>(ErrorCode::conflict)];
+        return ControlOutcome{.answer_bytes = ask_for_other_socket(request)};
     }
     if (type == Type::register_agent && awaits_store(request)) {
         return ControlOutcome{};

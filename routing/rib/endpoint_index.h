@@ -69,6 +69,20 @@ class EndpointIndex {
         return record != nullptr;
     }
 
+    // Whether an agent other than `agent` has this IP address and UDP port. The router's port and
+    // the MAC address are ignored, because a socket may be reachable in several ways.
+    [[nodiscard]] bool has_other(const Endpoint& at, const AgentId& agent) {
+        for (Record* record = chain_of(at).first(); record != nullptr;
+             record = Chain::after(*record)) {
+            const auto& held = record->registration;
+            if (held.endpoint.udp_port == at.udp_port && held.endpoint.ip == at.ip &&
+                held.agent != agent) {
+                return true;
+            }
+        }
+        return false;
+    }
+
   private:
     [[nodiscard]] static bool is_at(const Record& record, const Endpoint& at) noexcept {
         const Endpoint& held = record.registration.endpoint;

@@ -58,7 +58,8 @@ Rib::Rib(const RibLimits& limits, const KeyHash::Key& key)
     : names_(key),
       agents_(KeyedIdHash{KeyHash(key)}),
       routes_(KeyedIdHash{KeyHash(key)}),
-      endpoints_(key) {
+      endpoints_(key),
+      vacated_(key) {
     set_limits(limits);
 }
 
@@ -201,6 +202,9 @@ void Rib::replace_registration(AgentRecord& record, Registration&& wanted) {
     wanted.moves = held.moves;
     wanted.since = held.since;
     wanted.unknown_until_ms = held.unknown_until_ms;
+    if (held.endpoint != wanted.endpoint) {
+        vacated_.add(held.endpoint, held.agent);
+    }
     endpoints_.remove(record);
     held = std::move(wanted);
     endpoints_.add(record);
@@ -340,6 +344,7 @@ void Rib::withdraw(const AgentId& agent) {
     ports_.remove(share_of(record.registration.endpoint.port));
     count_token(record.registration, -1);
     endpoints_.remove(record);
+    vacated_.add(record.registration.endpoint, id);
     unreachable_.erase(id);
     touch(id, record.registration.origin, record.registration.origin);
     const TableUser user = user_of(record.registration, tenant_slots_);

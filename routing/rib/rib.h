@@ -44,6 +44,7 @@
 #include "routing/rib/leases.h"
 #include "routing/rib/move_rate.h"
 #include "routing/rib/records.h"
+#include "routing/rib/vacated_sockets.h"
 
 namespace posthaste::routing {
 
@@ -151,6 +152,14 @@ class Rib {
     [[nodiscard]] std::vector<AgentRecord*> agents_at(const Endpoint& at);
 
     [[nodiscard]] bool has_agent_at(const Endpoint& at) { return endpoints_.contains(at); }
+
+    // Whether messages for an agent other than `agent` may arrive at this IP address and UDP port.
+    [[nodiscard]] bool is_socket_of_other(const Endpoint& at, const AgentId& agent) {
+        return endpoints_.has_other(at, agent) || vacated_.had_other(at, agent);
+    }
+
+    // Call it in each cycle, before agents are moved or removed. See VacatedSockets.
+    void age_vacated_sockets(std::uint64_t now_ms) { vacated_.advance(now_ms); }
 
     // Checks `budget` unreachable agents, in turn. Returns how many are reachable again.
     [[nodiscard]] std::size_t revive(std::uint64_t now_ms,
@@ -389,6 +398,7 @@ class Rib {
     std::size_t both_ = 0;  // local agents that have a route, too
     Leases leases_;
     EndpointIndex<AgentRecord, &AgentRecord::neighbour> endpoints_;
+    VacatedSockets vacated_;
     std::set<AgentId> unreachable_;
     AgentId looked_at_;                                 // last agent that revive() checked
     TimingWheel<RouteRecord, &RouteRecord::due> ends_;  // routes that expire
