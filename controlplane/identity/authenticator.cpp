@@ -6,6 +6,8 @@
 #include <algorithm>
 
 #include "routing/base/check.h"
+#include "routing/frame/answer_flags.h"
+#include "routing/frame/register_flags.h"
 
 namespace posthaste::controlplane {
 
@@ -31,11 +33,24 @@ std::unexpected<routing::RibError> too_many_signatures() {
                                              .postponed = routing::Postponed::by_backlog});
 }
 
+bool is_from_stranger(const ControlRequest& request) {
+    const std::uint16_t flags = request.header.flags;
+    return (flags & routing::flag::through_gate) != 0 &&
+           (flags & routing::flag::trusted_client) == 0 && request.token.empty();
+}
+
 // Whether the agent has all that its port and its id demand.
-std::expected<void, routing::RibError> check_demands(const routing::AgentId& agent,
+std::expected<void, routing::RibError> check_demands(const routing::Registration& registration,
                                                      bool has_token,
-                                                     const PortConfig& port,
-                                                     const routing::Fingerprint& key) {
+                                                     const PortConfig& port) {
+    const routing::AgentId& agent = registration.agent;
+    const routing::Fingerprint& key = registration.credentials.owner;
+    // The text fits in the answer to the shortest register with a key.
+    if (port.own_host_only && registration.is_stranger) {
+        return unauthorised(RefusalCause::untrusted_client,
+                            "a gate's remote clients need a tenant's secret, a client certificate, "
+                            "or identity = open");
+    }
     if (port.identity == IdentityMode::token && !has_token) {
         return unauthorised(
             RefusalCause::no_token,
@@ -79,6 +94,7 @@ bool Authenticator::follow_config() {
     for (const PortConfig& port : config_.ports) {
         next.ports.emplace_back(port.identity, port.wants_tags());
         next.wants_keys.push_back(port.wants_keys());
+        next.own_host_only.push_back(port.own_host_only);
         next.regexes.push_back(port.regex_patterns);
     }
     const bool concerns = tenants_.is_rotating() || (next != rules_ && concerns_agents(next));
@@ -108,8 +124,7 @@ void Authenticator::note_changes(const Rules& next) {
     }
 }
 
-// A new tenant concerns only the ids and capabilities that it reserves, and agents whose secret was
-// unknown.
+// A new tenant concerns only the ids and capabilities that it reserves.
 bool Authenticator::concerns_agents(const Rules& next) const {
     const auto lacks = [](const Rules& rules, const TenantConfig& tenant) {
         return std::ranges::find(rules.tenants, tenant) == rules.tenants.end();
@@ -119,9 +134,9 @@ bool Authenticator::concerns_agents(const Rules& next) const {
         return (!added.ids.empty() || added.exclusive) && lacks(rules_, added);
     };
     return next.ports != rules_.ports || next.wants_keys != rules_.wants_keys ||
-           next.regexes != rules_.regexes || std::ranges::any_of(rules_.tenants, is_changed) ||
-           std::ranges::any_of(next.tenants, reserves) ||
-           rib_.tokens().of_secret(routing::Credentials::kUnknownSecret) > 0;
+           next.own_host_only != rules_.own_host_only || next.regexes != rules_.regexes ||
+           std::ranges::any_of(rules_.tenants, is_changed) ||
+           std::ranges::any_of(next.tenants, reserves);
 }
 
 Standing Authenticator::standing_of(const routing::AgentRecord& agent) const {
@@ -140,7 +155,7 @@ Standing Authenticator::standing_of(const routing::AgentRecord& agent) const {
         if (standing != Standing::admitted) {
             return Standing::outdated;
         }
-    } else if (!check_demands(held.agent, shown.tenant != 0, port, shown.owner) ||
+    } else if (!check_demands(held, shown.tenant != 0, port) ||
                (!port.regex_patterns && std::ranges::any_of(agent.offers, is_regex))) {
         return standing == Standing::renamed || standing == Standing::unruled ? Standing::unruled
                                                                               : Standing::refused;
@@ -153,8 +168,10 @@ Standing Authenticator::standing_of(const routing::AgentRecord& agent) const {
     if (secrets != secrets_changed_in_.end() && version < secrets->second) {
         return shown.secret == 0 ? Standing::refused : Standing::outdated;
     }
-    return version < ports_changed_in_[held.endpoint.port] ? Standing::outdated
-                                                           : Standing::admitted;
+    // The session may be from a process that did not record whether the gate vouches for it.
+    const bool is_doubtful = port.own_host_only && held.has_gate;
+    return is_doubtful || version < ports_changed_in_[held.endpoint.port] ? Standing::outdated
+                                                                          : Standing::admitted;
 }
 
 std::optional<std::vector<std::uint8_t>> Authenticator::challenge(ControlRequest& request,
@@ -283,12 +300,12 @@ std::expected<bool, routing::RibError> Authenticator::admit(const ControlRequest
     if (!request.public_key.empty()) {
         credentials.owner = routing::fingerprint_of(request.public_key);
     }
-    const Checked allowed =
-        check_demands(wanted.agent, !request.token.empty(), port, credentials.owner).and_then([&] {
-            return tenants_.admit(request, wanted, port, rib_).and_then([&] {
-                return tenants_.check_exclusive(wanted);
-            });
+    wanted.is_stranger = is_from_stranger(request);
+    const Checked allowed = check_demands(wanted, !request.token.empty(), port).and_then([&] {
+        return tenants_.admit(request, wanted, port, rib_).and_then([&] {
+            return tenants_.check_exclusive(wanted);
         });
+    });
     if (!allowed) {
         return std::unexpected(allowed.error());
     }
@@ -308,12 +325,16 @@ std::expected<bool, routing::RibError> Authenticator::admit(const ControlRequest
         return ownership_.admit(request, holders, proven, wanted.multi, now_ms)
             .transform_error(as_id_in_use);
     });
-    if (!admitted.value_or(false) || credentials.owner.is_none()) {
+    if (!admitted.value_or(false)) {
         return admitted;
     }
     if (holders.here != nullptr &&
-        holders.here->registration.credentials.secret != credentials.secret) {
-        changed_secrets_.push_back(wanted.agent);
+        (holders.here->registration.credentials.secret != credentials.secret ||
+         holders.here->registration.is_stranger != wanted.is_stranger)) {
+        changed_proofs_.push_back(wanted.agent);
+    }
+    if (credentials.owner.is_none()) {
+        return true;
     }
     ownership_.note_age(request, now_ms);
     return make_session_key(request, credentials.session, now_ms).transform([] { return true; });

@@ -85,9 +85,9 @@ class Authenticator {
                       const routing::RibError& error,
                       std::uint64_t now_ms);
 
-    // Registered agents that have shown another secret since the last call.
-    [[nodiscard]] std::vector<routing::AgentId> take_changed_secrets() {
-        return std::exchange(changed_secrets_, {});
+    // Registered agents whose secret or Registration::is_stranger has changed since the last call.
+    [[nodiscard]] std::vector<routing::AgentId> take_changed_proofs() {
+        return std::exchange(changed_proofs_, {});
     }
 
     [[nodiscard]] Refusals& refusals() noexcept { return refusals_; }
@@ -103,6 +103,7 @@ class Authenticator {
         std::vector<TenantConfig> tenants;
         std::vector<std::pair<IdentityMode, bool>> ports;  // and whether messages need tags
         std::vector<bool> wants_keys{};                    // by port
+        std::vector<bool> own_host_only{};                 // by port
         std::vector<bool> regexes{};                       // by port
 
         friend bool operator==(const Rules&, const Rules&) = default;
@@ -144,7 +145,7 @@ class Authenticator {
     unsigned key_operations_ = 0;
     Counters counters_;
     Refusals refusals_;
-    std::vector<routing::AgentId> changed_secrets_;
+    std::vector<routing::AgentId> changed_proofs_;
 };
 
 }  // namespace posthaste::controlplane

@@ -189,7 +189,7 @@ bool IdentityModule::poll(Phase phase, std::uint64_t now_ms) {
         serve_contests(now_ms);
         tell_refusals();
         send_reminders();
-        for (const routing::AgentId& agent : authenticator_.take_changed_secrets()) {
+        for (const routing::AgentId& agent : authenticator_.take_changed_proofs()) {
             parts_.store.save_unawaited(agent);
         }
     }
@@ -241,9 +241,13 @@ void IdentityModule::tell_refusals() {
         const std::string summary = refusal_summary(refused, parts_.config);
         const LogLevel level = level_of(refused.cause);
         // A refused change leaves the registration as it is, but not so a secret that is missing.
-        const bool loses =
-            refused.was_registered && (refused.cause == routing::RefusalCause::removed_secret ||
-                                       refused.cause == routing::RefusalCause::no_token);
+        const bool is_stranger = refused.cause == routing::RefusalCause::untrusted_client;
+        if (is_stranger && refused.was_registered) {
+            review_.expel(refused.agent);
+        }
+        const bool loses = refused.was_registered &&
+                           (is_stranger || refused.cause == routing::RefusalCause::removed_secret ||
+                            refused.cause == routing::RefusalCause::no_token);
         log_at(level,
                "refused " + std::string(name_of(refused.cause)),
                "agent " + refused.agent.to_text() + " refused " + summary +

@@ -59,10 +59,7 @@ Json describe_tenants(const Tenants& tenants, const Config& config, const routin
 }
 
 Json describe_secret(const routing::Credentials& credentials) {
-    if (credentials.secret > routing::Credentials::kUnknownSecret) {
-        return hex_text(credentials.secret);
-    }
-    return credentials.secret == 0 && credentials.tenant == 0 ? Json() : Json("unknown");
+    return credentials.secret == 0 ? Json() : Json(hex_text(credentials.secret));
 }
 
 Json describe_refusals(const Refusals& refusals,

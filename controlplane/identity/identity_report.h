@@ -23,7 +23,7 @@ namespace posthaste::controlplane {
                                     const Config& config,
                                     const routing::Rib& rib);
 
-// The id of the secret that an agent has registered with, or "unknown"; null: it has shown none.
+// The id of the secret that an agent has registered with; null: none is known.
 [[nodiscard]] Json describe_secret(const routing::Credentials& credentials);
 
 struct RefusalQuery {

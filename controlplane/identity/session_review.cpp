@@ -23,6 +23,13 @@ bool SessionReview::turn(std::uint64_t now_ms) {
     return remove_due(now_ms) || bucket_.has_value() || is_wanted_;
 }
 
+void SessionReview::expel(const routing::AgentId& agent) {
+    const routing::AgentRecord* const held = rib_.find_agent(agent);
+    if (held != nullptr && held->registration.origin == routing::Origin::registered) {
+        remove(held->registration);
+    }
+}
+
 void SessionReview::review_slice(std::uint64_t now_ms) {
     const routing::Rib::Agents& agents = rib_.agents();
     std::vector<const routing::AgentRecord*> of_bucket;  // a removal invalidates iterators

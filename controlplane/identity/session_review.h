@@ -34,6 +34,10 @@ class SessionReview {
     // A review that runs is finished first, so frequent reloads spare no agent.
     void begin() noexcept { is_wanted_ = true; }
 
+    // Removes an agent whose record did not tell what its refused register has shown. Stores up to
+    // release 1.5.0 do not mark the clients of gates.
+    void expel(const routing::AgentId& agent);
+
     // True: there is more to do at once.
     bool turn(std::uint64_t now_ms);
 

@@ -73,7 +73,7 @@ Tenants::Tenants(const std::vector<TenantConfig>& tenants, const Tenants& before
 }
 
 void Tenants::note_removed(std::uint64_t secret) {
-    if (secret > routing::Credentials::kUnknownSecret && !by_secret_.contains(secret) &&
+    if (secret != 0 && !by_secret_.contains(secret) &&
         std::ranges::find(removed_, secret) == removed_.end()) {
         removed_.push_front(secret);
         removed_.resize(std::min(removed_.size(), kRemovedKept));
@@ -160,10 +160,11 @@ Standing Tenants::standing_of(const routing::AgentRecord& agent,
     const bool offers_foreign =
         !exclusive_.empty() && std::ranges::any_of(agent.offers, is_foreign);
     if (shown.tenant == 0) {
-        if (is_reserved(agent.registration.agent)) {
+        // Stores up to release 1.5.0 may have agents whose secret no tenant had.
+        if (shown.secret != 0 || is_reserved(agent.registration.agent)) {
             return Standing::refused;
         }
-        return offers_foreign || shown.secret != 0 ? Standing::outdated : Standing::admitted;
+        return offers_foreign ? Standing::outdated : Standing::admitted;
     }
     const Tenant* const before = of_number(shown.tenant);
     // The store of release 0.1.0 has no ids of secrets.
@@ -182,23 +183,22 @@ Standing Tenants::standing_of(const routing::AgentRecord& agent,
     return offers_foreign ? Standing::outdated : Standing::admitted;
 }
 
-Tenants::Checked Tenants::admit_unknown(std::uint64_t secret,
-                                        routing::Registration& wanted,
-                                        const PortConfig& port,
-                                        const routing::Rib& rib) const {
+Tenants::Checked Tenants::refuse_unknown(std::uint64_t secret,
+                                         const routing::AgentId& agent,
+                                         const routing::Rib& rib) const {
     // After a restart, only the agent's record tells that the secret was valid.
-    const routing::AgentRecord* const held = rib.find_agent(wanted.agent);
-    const bool was_valid = std::ranges::count(removed_, secret) > 0 ||
-                           (secret > routing::Credentials::kUnknownSecret && held != nullptr &&
-                            held->registration.credentials.secret == secret);
-    if (!was_valid && port.identity == IdentityMode::open && !is_reserved(wanted.agent)) {
-        wanted.credentials.secret = routing::Credentials::kUnknownSecret;
-        return {};
-    }
+    const routing::AgentRecord* const held = rib.find_agent(agent);
+    const bool was_valid =
+        std::ranges::contains(removed_, secret) ||
+        (secret != 0 && held != nullptr && held->registration.credentials.secret == secret);
     const std::string text = "no tenant of this router has that secret (id " + hex_text(secret);
-    return was_valid ? unauthorised(RefusalCause::removed_secret,
-                                    text + "): it was removed; give the client the new one")
-                     : unauthorised(RefusalCause::unknown_secret, text + ")");
+    if (was_valid) {
+        return unauthorised(RefusalCause::removed_secret,
+                            text + "): it was removed; give the client the new one");
+    }
+    return unauthorised(RefusalCause::unknown_secret,
+                        text + (tenants_.empty() ? "): add a [tenant], or give the client no secret"
+                                                 : "): compare it with posthastectl tenant"));
 }
 
 std::uint64_t Tenants::proven_by(const ControlRequest& request) {
@@ -227,7 +227,7 @@ Tenants::Checked Tenants::admit(const ControlRequest& request,
     const std::uint64_t id = leading_number(request.token);
     const auto known = by_secret_.find(id);
     if (known == by_secret_.end()) {
-        return admit_unknown(id, wanted, port, rib);
+        return refuse_unknown(id, wanted.agent, rib);
     }
     Tenant& tenant = tenants_[known->second];
     if (!request.has_right_token) {

@@ -53,9 +53,8 @@ class Tenants {
     // The number of the tenant whose secret has made the request's token; 0: none.
     [[nodiscard]] std::uint64_t proven_by(const ControlRequest& request);
 
-    // Sets tenant and secret in the credentials of `wanted`. On an open port, a token of an unknown
-    // secret counts as none, since the agent could as well leave it out. A removed secret is
-    // refused on every port.
+    // Sets tenant and secret in the credentials of `wanted`. An unknown secret is refused on every
+    // port.
     [[nodiscard]] std::expected<void, routing::RibError> admit(const ControlRequest& request,
                                                                routing::Registration& wanted,
                                                                const PortConfig& port,
@@ -91,10 +90,9 @@ class Tenants {
   private:
     using Checked = std::expected<void, routing::RibError>;
 
-    [[nodiscard]] Checked admit_unknown(std::uint64_t secret,
-                                        routing::Registration& wanted,
-                                        const PortConfig& port,
-                                        const routing::Rib& rib) const;
+    [[nodiscard]] Checked refuse_unknown(std::uint64_t secret,
+                                         const routing::AgentId& agent,
+                                         const routing::Rib& rib) const;
     // The item of a tenant's `ids` that covers the id; null: none does.
     [[nodiscard]] const std::string* reservation_of(const routing::AgentId& agent) const;
     [[nodiscard]] bool may_use_id(const TenantConfig& tenant, const routing::AgentId& agent) const;

@@ -89,7 +89,8 @@ StoredAgent stored_from(const routing::Rib& rib,
             .owner = held.credentials.owner,
             .tenant = held.credentials.tenant,
             .secret = held.credentials.secret,
-            .keyless_extended = held.is_extended && held.credentials.owner.is_none()};
+            .keyless_extended = held.is_extended && held.credentials.owner.is_none(),
+            .is_stranger = held.is_stranger};
 }
 
 std::optional<std::uint16_t> port_of(const StoredAgent& stored, std::span<const SavedPort> ports) {
@@ -129,6 +130,7 @@ Restored restore(routing::Rib& rib,
         .state = stored.state,
         .multi = stored.multi,
         .is_extended = stored.keyless_extended,
+        .is_stranger = stored.is_stranger,
         .epoch = stored.epoch,
         .moves = stored.moves,
         .since = stored.since,

@@ -42,7 +42,7 @@ struct FlatSession {
     std::uint8_t multi;
     std::uint8_t name_bytes;
     std::uint16_t port_bytes;
-    std::uint32_t flags;  // 1: StoredAgent::keyless_extended
+    std::uint32_t flags;  // 1: StoredAgent::keyless_extended, 2: is_stranger
 };
 
 struct FlatOffer {
@@ -234,7 +234,8 @@ void SessionWriter::put(const routing::AgentRecord& session,
                     .multi = static_cast<std::uint8_t>(held.multi),
                     .name_bytes = static_cast<std::uint8_t>(name.size()),
                     .port_bytes = static_cast<std::uint16_t>(port.size()),
-                    .flags = held.is_extended && held.credentials.owner.is_none() ? 1U : 0U});
+                    .flags = (held.is_extended && held.credentials.owner.is_none() ? 1U : 0U) |
+                             (held.is_stranger ? 2U : 0U)});
     records_ += port;
     records_ += name;
     for (const routing::HeldOffer& offer : session.offers) {
@@ -400,6 +401,7 @@ bool SessionReader::read_session(std::string_view content) {
     agent_.tenant = flat.tenant;
     agent_.secret = flat.secret;
     agent_.keyless_extended = (flat.flags & 1U) != 0;
+    agent_.is_stranger = (flat.flags & 2U) != 0;
     agent_.offers.clear();
     agent_.offers.reserve(flat.offers);
     for (unsigned i = 0; i < flat.offers; ++i) {

@@ -61,6 +61,10 @@ struct SideTable {
 // A fingerprint of this length marks an extended client without a key. Earlier releases ignore it.
 constexpr std::size_t kKeylessMarkBytes = 1;
 
+// In place of the id of a secret, it marks a stranger, which has none. Earlier releases ask such an
+// agent to register again.
+constexpr std::uint64_t kStrangerMark = 2;
+
 // Of the tables session, owner and secret.
 using SideRows = std::array<const Statement*, 3>;
 
@@ -101,10 +105,12 @@ std::optional<StoredAgent> agent_of(const Statement& row, const SideRows& sides)
     agent.moves = static_cast<std::uint32_t>(moves);
     agent.since = static_cast<std::uint64_t>(since);
     agent.keyless_extended = owner != nullptr && owner->bytes(2).size() == kKeylessMarkBytes;
+    const auto secret_id = static_cast<std::uint64_t>(secret == nullptr ? 0 : secret->integer(2));
+    agent.is_stranger = secret_id == kStrangerMark;
     if (owner != nullptr && owner->bytes(2).size() == agent.owner.bytes.size()) {
         std::ranges::copy(owner->bytes(2), agent.owner.bytes.begin());
         agent.tenant = static_cast<std::uint64_t>(owner->integer(3));
-        agent.secret = secret == nullptr ? 0 : static_cast<std::uint64_t>(secret->integer(2));
+        agent.secret = agent.is_stranger ? 0 : secret_id;
     }
     return agent;
 }
@@ -278,6 +284,10 @@ std::vector<std::string> StoreFile::nodes_of(std::string_view cluster) {
     return nodes;
 }
 
+bool StoreFile::has_claimed_agents() {
+    return ask(handles_->database.get(), "SELECT EXISTS(SELECT * FROM session)") == "1";
+}
+
 std::expected<std::uint64_t, std::string> StoreFile::last_counter(std::string_view cluster,
                                                                   std::string_view node) {
     Statement& last = handles_->last_counter;
@@ -398,12 +408,13 @@ bool StoreFile::put_owner(const StoredAgent& agent) {
 }
 
 bool StoreFile::put_secret(const StoredAgent& agent) {
-    if (agent.secret == 0) {
+    const std::uint64_t secret = agent.is_stranger ? kStrangerMark : agent.secret;
+    if (secret == 0) {
         return remove_secret(agent.agent);
     }
     Statement& row = handles_->put_secret;
     row.bind(1, Bytes(agent.agent.bytes));
-    row.bind(2, static_cast<std::int64_t>(agent.secret));
+    row.bind(2, static_cast<std::int64_t>(secret));
     row.bind(3, std::int64_t{agent.udp_port});
     any_secrets_ = true;
     return run_once(row);

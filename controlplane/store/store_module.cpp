@@ -111,11 +111,14 @@ std::expected<void, std::string> StoreModule::open_file() {
     options.cluster = config.cluster.name;
     options.node = cluster_node(config);
     options.cpus = parts_.cpus;
-    // With a chosen address, the default of [system] name is from runs outside a cluster.
+    // Every router outside a cluster runs under the default of [system] name, so that name is no
+    // router's own. It stays only while peers may have claims under it, which would rival the new
+    // ones.
     if (!config.cluster.default_node.empty()) {
-        options.keeps_node = [is_chosen =
-                                  !config.cluster.address_choice.empty()](const std::string& node) {
-            return is_node_name(node) && !(is_chosen && node == SystemConfig{}.name);
+        options.keeps_node = [is_chosen = !config.cluster.address_choice.empty()](
+                                 const std::string& node, bool has_claimed_agents) {
+            return is_node_name(node) &&
+                   (node != SystemConfig{}.name || (has_claimed_agents && !is_chosen));
         };
     }
     auto opened = Store::open(options);

@@ -39,6 +39,7 @@ struct StoredAgent {
     std::uint64_t secret = 0;  // its id
     // An extended client without a key. One with a key registers again after a restart.
     bool keyless_extended = false;
+    bool is_stranger = false;  // as in routing::Registration
 
     friend bool operator==(const StoredAgent&, const StoredAgent&) = default;
 };

@@ -49,8 +49,6 @@ struct SessionKey {
 };
 
 struct Credentials {
-    static constexpr std::uint64_t kUnknownSecret = 1;  // no tenant had it, and the port was open
-
     Fingerprint owner{};
     std::uint64_t tenant = 0;  // hash of its name; 0: none
     SessionKey session{};

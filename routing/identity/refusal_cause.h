@@ -15,6 +15,7 @@ namespace posthaste::routing {
 enum class RefusalCause : std::uint8_t {
     other,
     no_token,
+    untrusted_client,
     unknown_secret,
     removed_secret,
     wrong_token,
@@ -41,6 +42,9 @@ enum class RefusalCause : std::uint8_t {
 inline constexpr Term kRefusalCauses[] = {
     {"other", "See the error message for the cause."},
     {"no_token", "The port requires a secret, but the agent has none."},
+    {"untrusted_client",
+     "The port is open only to its own host. The agent comes through a gate from another host, "
+     "without a client certificate."},
     {"unknown_secret", "The agent's secret matches no tenant on this router."},
     {"removed_secret",
      "The agent's secret is no longer valid on this router. Its registration is revoked."},

@@ -36,7 +36,7 @@ class TokenCounts {
 // Whether the agent has registered without a valid token. A static agent without a key is taken
 // for one that does not register.
 [[nodiscard]] inline bool lacks_token(const Credentials& credentials, bool has_lease) noexcept {
-    return credentials.tenant == 0 && credentials.secret <= Credentials::kUnknownSecret &&
+    return credentials.tenant == 0 && credentials.secret == 0 &&
            (has_lease || credentials.session.rules_version != SessionKey::kNone);
 }
 

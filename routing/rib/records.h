@@ -43,6 +43,7 @@ struct Registration {
     std::uint8_t ip_hop_limit = 0;  // that its register had on arrival; 0: not known
     bool is_extended = false;  // its register had that flag, so it sends a heartbeat each second
     bool has_gate = false;     // its socket is closed whenever it loses its connection
+    bool is_stranger = false;  // it has no token, and its gate does not vouch for it
     bool reports_outages = false;  // its client reports every outage to the application
     std::uint32_t epoch = 0;       // session number chosen by the agent; 0: none
     // How often it has moved between routers, and when this session began, as its claim says. 0: it
