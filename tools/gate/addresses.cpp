@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <cstring>
 
+#include "controlplane/files/descriptor.h"
+
 namespace posthaste::gate {
 
 IpAddress unmapped(const IpAddress& address) {
@@ -24,6 +26,25 @@ IpAddress ip_of(const link::SocketAddress& address) {
                 is_v4 ? static_cast<const void*>(&address.v4.sin_addr) : &address.v6.sin6_addr,
                 ip.size());
     return unmapped(ip);
+}
+
+std::optional<link::SocketAddress> peer_of(int socket) {
+    link::SocketAddress peer;
+    socklen_t size = sizeof peer.v6;
+    return ::getpeername(socket, &peer.any, &size) == 0 ? std::optional(peer) : std::nullopt;
+}
+
+bool is_in(std::span<const routing::Prefix> networks, const IpAddress& address) {
+    return std::ranges::any_of(networks, [&](const auto& each) { return each.contains(address); });
+}
+
+// On IPv6's address for all, Linux takes IPv4 too.
+link::HostAndPort with_host(link::HostAndPort name) {
+    if (name.host.empty()) {
+        const controlplane::Descriptor trial(::socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0));
+        name.host = trial.is_open() ? "::" : "0.0.0.0";
+    }
+    return name;
 }
 
 IpAddress holder_of(IpAddress address) {

@@ -2,6 +2,8 @@
 // The addresses of clients.
 #pragma once
 
+#include <optional>
+#include <span>
 #include <string_view>
 
 #include "routing/base/address.h"
@@ -14,6 +16,11 @@ using routing::IpAddress;
 // An IPv4 address that is mapped into IPv6 becomes one of IPv4.
 [[nodiscard]] IpAddress unmapped(const IpAddress& address);
 [[nodiscard]] IpAddress ip_of(const link::SocketAddress& address);
+// Of a connected socket. None: the connection has already failed.
+[[nodiscard]] std::optional<link::SocketAddress> peer_of(int socket);
+[[nodiscard]] bool is_in(std::span<const routing::Prefix> networks, const IpAddress& address);
+// Replaces an empty host with the address for all.
+[[nodiscard]] link::HostAndPort with_host(link::HostAndPort name);
 // What has a share of the limits: an address of IPv4, or a /64 of IPv6.
 [[nodiscard]] IpAddress holder_of(IpAddress address);
 // Whether it is localhost or an address of loopback.

@@ -6,6 +6,8 @@
 #include <openssl/x509v3.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <cerrno>
 
 #include "tools/daemon/log.h"
@@ -47,14 +49,28 @@ void warn_of_wider_trust(SSL_CTX* context, const std::string& file) {
     }
 }
 
-// The client's own issuer must have a CRL. For the CAs above it, a CRL is optional.
+// The client's own issuer must have a CRL. For the CAs above it, a CRL is optional. OpenSSL ends
+// the chain at a listed intermediate CA, so it cannot verify the CRL for that CA; review() does.
 int allow_ca_without_crl(int is_valid, X509_STORE_CTX* chain) {
-    if (is_valid == 0 && X509_STORE_CTX_get_error_depth(chain) > 0 &&
-        X509_STORE_CTX_get_error(chain) == X509_V_ERR_UNABLE_TO_GET_CRL) {
+    const int depth = X509_STORE_CTX_get_error_depth(chain);
+    const int error = X509_STORE_CTX_get_error(chain);
+    if (is_valid != 0 || depth == 0) {
+        return is_valid;
+    }
+    const auto* const path = X509_STORE_CTX_get0_chain(chain);
+    const bool lacks_issuer =
+        depth + 1 == sk_X509_num(path) && X509_self_signed(sk_X509_value(path, depth), 0) != 1;
+    constexpr std::array kCrlErrors = {X509_V_ERR_UNABLE_TO_GET_CRL_ISSUER,
+                                       X509_V_ERR_CRL_SIGNATURE_FAILURE,
+                                       X509_V_ERR_KEYUSAGE_NO_CRL_SIGN,
+                                       X509_V_ERR_CRL_HAS_EXPIRED,
+                                       X509_V_ERR_CRL_NOT_YET_VALID};
+    if (error == X509_V_ERR_UNABLE_TO_GET_CRL ||
+        (lacks_issuer && std::ranges::contains(kCrlErrors, error))) {
         X509_STORE_CTX_set_error(chain, X509_V_OK);
         return 1;
     }
-    return is_valid;
+    return 0;
 }
 
 bool check_revocations(SSL_CTX* context, const std::string& file) {
@@ -103,16 +119,6 @@ std::string name_text(const X509_NAME* name) {
     return text;
 }
 
-// A CRL may omit its nextUpdate.
-std::time_t unix_time(const ASN1_TIME* time) {
-    if (time == nullptr) {
-        return Validity::kNever;
-    }
-    std::tm fields{};
-    ASN1_TIME_to_tm(time, &fields);
-    return std::max<std::time_t>(0, ::timegm(&fields));
-}
-
 Validity validity_of(Validity::Kind kind, const X509* certificate) {
     return {kind,
             name_text(X509_get_subject_name(certificate)),
@@ -145,14 +151,6 @@ Validities validities_of(SSL_CTX* context, bool checks_crls) {
         }
     }
     return all;
-}
-
-// The signature is verified last, because few certificates are listed.
-bool is_revoked_by(X509_CRL* crl, X509* certificate, const X509* issuer) {
-    X509_REVOKED* entry = nullptr;
-    return X509_CRL_get0_by_cert(crl, &entry, certificate) == 1 &&
-           validity_of(crl).covers(std::time(nullptr)) &&
-           X509_CRL_verify(crl, X509_get0_pubkey(issuer)) == 1;
 }
 
 std::string date_warning(const Validity& item, const Options& options, std::time_t now) {
@@ -227,18 +225,15 @@ SSL* Certificates::new_session() const {
     return session;
 }
 
-bool Certificates::revokes(const SSL* session) const {
-    const auto* const chain = session != nullptr ? SSL_get0_verified_chain(session) : nullptr;
-    const auto* const stored = X509_STORE_get0_objects(SSL_CTX_get_cert_store(context_.get()));
-    for (int i = 0; i < sk_X509_OBJECT_num(stored); ++i) {
-        X509_CRL* const crl = X509_OBJECT_get0_X509_CRL(sk_X509_OBJECT_value(stored, i));
-        for (int depth = 0; crl != nullptr && depth + 1 < sk_X509_num(chain); ++depth) {
-            if (is_revoked_by(crl, sk_X509_value(chain, depth), sk_X509_value(chain, depth + 1))) {
-                return true;
-            }
-        }
+std::expected<std::time_t, Rejection> Certificates::review(const SSL* session) const {
+    if (session == nullptr || SSL_get0_peer_certificate(session) == nullptr) {
+        return Validity::kNever;
     }
-    return false;
+    return review_chain(session, SSL_CTX_get_cert_store(context_.get()), std::time(nullptr))
+        .transform_error([session](Rejection rejection) {
+            rejection.text = "the certificate " + subject_of(session) + ' ' + rejection.text;
+            return rejection;
+        });
 }
 
 std::string subject_of(const SSL* session) {

@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include "tools/gate/client_chain.h"
 #include "tools/gate/options.h"
 #include "tools/gate/validity.h"
 
@@ -21,9 +22,9 @@ class Certificates {
     // For one connection, which may outlive this object. Null: no memory.
     [[nodiscard]] SSL* new_session() const;
 
-    // Whether a current CRL lists the client's certificate or one of its CAs. An earlier object may
-    // have made the session.
-    [[nodiscard]] bool revokes(const SSL* session) const;
+    // Checks a client's certificate again after its handshake, which an earlier object may have
+    // made. Returns when the first certificate of its chain expires; never without --client-ca.
+    [[nodiscard]] std::expected<std::time_t, Rejection> review(const SSL* session) const;
 
     [[nodiscard]] const Validities& validities() const { return validities_; }
 

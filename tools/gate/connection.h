@@ -12,6 +12,7 @@
 #include "tools/gate/router_socket.h"
 #include "tools/gate/router_watch.h"
 #include "tools/gate/shares.h"
+#include "tools/gate/socket_check.h"
 #include "tools/gate/sources.h"
 #include "tools/gate/turns.h"
 #include "tools/gate/upgrade.h"
@@ -51,8 +52,11 @@ class Connection {
     // Tells an open one the reason. The connection is destroyed a moment later.
     void close(close_code code, const std::string& reason);
 
-    // Does nothing without --close-revoked. True: the connection was closed.
-    bool close_if_revoked();
+    // Closes the connection if its certificate is revoked, has expired or has lost its CA. False:
+    // it was closed.
+    bool review_certificate();
+
+    [[nodiscard]] std::time_t certificate_expires_at() const { return certificate_expires_at_; }
 
     [[nodiscard]] bool is_open() const { return phase_ == Phase::open; }
 
@@ -77,10 +81,15 @@ class Connection {
     [[nodiscard]] std::optional<HttpRefusal> find_place();
     void upgrade(const char* head);
     void read_client();
+    void send_to_router(RouterSocket::Frame frames);
     [[nodiscard]] bool allows(RouterSocket::Frame frame, link::Time now);
+    void mark_register(RouterSocket::Frame frame, link::Time now);
     void refuse_register(FrameBytes frame);
     void follow(FrameBytes response, link::Time now);
+    [[nodiscard]] bool is_socket_conflict(FrameBytes frame) const;
     void read_router();
+    [[nodiscard]] bool replace_socket();
+    void repeat_register();
     void announce_departure();
     void expire();
     void settle();
@@ -89,17 +98,22 @@ class Connection {
 
     Common& common_;
     Phase phase_ = Phase::tls;
+    IpAddress peer_;  // of the TCP connection, so it may be a proxy's
     IpAddress holder_;
     std::string client_;
     std::string subject_;
+    std::time_t certificate_expires_at_ = Validity::kNever;
     std::string first_bytes_;
     std::optional<Shares<Connection>::Place> place_;
     std::optional<Sources> sources_;
+    SocketCheck socket_check_;
     ClientSocket socket_;
     RouterSocket udp_;
     link::DescriptorWatch udp_readable_;
     link::Timer timer_;
     link::Timer age_limit_;
+    bool is_trusted_ = false;
+    std::uint8_t replacements_ = 0;        // of the UDP socket since the last acknowledged register
     bool has_sent_only_registers_ = true;  // so each error or cookie responds to a register
     std::size_t counted_bytes_ = 0;        // in the Queues
     std::uint8_t checks_ = 0;              // of its life without a registration, or without bytes

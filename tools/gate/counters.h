@@ -24,8 +24,9 @@ enum class Refusal : std::uint8_t {
     no_router,
     proxy_protocol,
     revoked,
+    certificate_expired,
 };
-inline constexpr std::array<std::string_view, 14> kRefusalNames = {"not_the_proxy",
+inline constexpr std::array<std::string_view, 15> kRefusalNames = {"not_the_proxy",
                                                                    "handshakes_full",
                                                                    "timeout",
                                                                    "tls",
@@ -38,7 +39,8 @@ inline constexpr std::array<std::string_view, 14> kRefusalNames = {"not_the_prox
                                                                    "protocol",
                                                                    "no_router",
                                                                    "proxy_protocol",
-                                                                   "revoked"};
+                                                                   "revoked",
+                                                                   "certificate_expired"};
 
 struct Counters {
     struct Direction {
@@ -57,6 +59,7 @@ struct Counters {
     std::uint64_t opened = 0;
     std::uint64_t expired = 0;            // by --max-connection-age
     std::uint64_t refused_registers = 0;  // they are among dropped_source
+    std::uint64_t replaced_sockets = 0;   // the router had another agent at their address
     std::uint64_t failed_reloads = 0;
     std::array<std::uint64_t, kRefusalNames.size()> refused{};
 

@@ -51,7 +51,7 @@ std::chrono::milliseconds lease_in(FrameBytes frame) {
 
 bool says_draining(FrameBytes frame) {
     if (type_of(frame) == routing::Type::error) {
-        return routing::ErrorCode{header_of(frame).performative} == routing::ErrorCode::draining;
+        return is_error(frame, routing::ErrorCode::draining);
     }
     const FrameBytes state = in_payload(frame, routing::Tlv::agent_state);
     return state.size() == 1 && routing::AgentState{state[0]} == routing::AgentState::draining;

@@ -26,6 +26,22 @@ using FrameBytes = std::span<const std::uint8_t>;
     return header_of(frame).header_bytes() + header_of(frame).payload_length;
 }
 
+[[nodiscard]] inline bool acknowledges(FrameBytes frame, routing::Type request) {
+    return type_of(frame) == routing::Type::ack &&
+           routing::Type{header_of(frame).performative} == request;
+}
+
+[[nodiscard]] inline bool is_error(FrameBytes frame, routing::ErrorCode code) {
+    return type_of(frame) == routing::Type::error &&
+           routing::ErrorCode{header_of(frame).performative} == code;
+}
+
+// Replaces the flags of `mask` with those of `values`.
+inline void set_flags(std::span<std::uint8_t> frame, unsigned mask, unsigned values) {
+    auto& header = *reinterpret_cast<routing::WireHeader*>(frame.data());
+    header.flags = static_cast<std::uint16_t>((header.flags & ~mask) | values);
+}
+
 // Whether these bytes are exactly one frame.
 [[nodiscard]] bool is_frame(FrameBytes bytes);
 // The value of the first such TLV. Its data() is null if there is none.

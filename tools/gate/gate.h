@@ -23,6 +23,7 @@ class Gate {
     void accept(controlplane::Descriptor accepted);
     [[nodiscard]] std::string respond(std::string_view path);
     void reload();
+    void check_expiry();
     void close_all(const std::string& reason);
     void release_clients(const std::string& reason);
     void begin_drain();
@@ -37,6 +38,7 @@ class Gate {
     Monitor monitor_;
     controlplane::ServiceNotifier notifier_;
     std::optional<link::Time> drain_ends_at_;
+    link::Timer expiry_check_;
     link::Timer draining_;
 };
 

@@ -6,6 +6,7 @@
 #include "tools/daemon/log.h"
 #include "tools/daemon/process.h"
 #include "tools/gate/gate.h"
+#include "tools/gate/listen_check.h"
 
 namespace posthaste::gate {
 namespace {
@@ -26,7 +27,7 @@ void fit_descriptors(Options& options) {
     }
 }
 
-// A connection to a remote router needs one port, and leaves one in quarantine when it expires.
+// A connection to a remote router needs one UDP port.
 void report_port_limit(const Options& options) {
     std::size_t first = 0;
     std::size_t last = 0;
@@ -37,18 +38,8 @@ void report_port_limit(const Options& options) {
         !(std::ifstream("/proc/sys/net/ipv4/ip_local_port_range") >> first >> last)) {
         return;
     }
-    const auto limit = [&](std::chrono::duration<double> quarantine) {
-        const link::Duration age = options.connection_age_max * 9 / 10;
-        const double ports_each = 1 + (age != link::Duration::zero() ? quarantine / age : 0);
-        return static_cast<std::size_t>(static_cast<double>(last - first + 1) / ports_each);
-    };
-    const std::size_t staying = limit(PortQuarantine::kInFlight);
-    const std::size_t moving = limit(PortQuarantine::kFull);
-    if (moving < options.connections_max) {
-        link::say("the UDP port range allows at most " + link::counted(staying, "connection") +
-                  (moving != staying
-                       ? ", or " + std::to_string(moving) + " if clients reconnect to other gates"
-                       : "") +
+    if (const std::size_t ports = last - first + 1; ports < options.connections_max) {
+        link::say("the UDP port range allows at most " + link::counted(ports, "connection") +
                   "; to raise the limit, widen net.ipv4.ip_local_port_range");
     }
 }
@@ -71,7 +62,8 @@ int run(Options options) {
         certificates = std::move(*read);
     }
     if (options.only_checks) {
-        return 0;
+        const auto usable = check_listeners(options);
+        return usable ? 0 : fail(usable.error(), 1);
     }
     fit_descriptors(options);
     report_port_limit(options);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/gate/monitor.h"
 
+#include "tools/gate/trust.h"
 #include "tools/gate/upgrade.h"
 
 namespace posthaste::gate {
@@ -21,8 +22,10 @@ Monitor::Request::Request(Monitor& monitor, controlplane::Descriptor accepted)
     late.in(kRequestMax);
 }
 
-Monitor::Monitor(Respond respond)
-    : respond_(std::move(respond)), listener_([this](controlplane::Descriptor accepted) {
+Monitor::Monitor(const Options& options, Respond respond)
+    : options_(options),
+      respond_(std::move(respond)),
+      listener_([this](controlplane::Descriptor accepted) {
           if (requests_.size() == kRequestsMax) {
               requests_.pop_front();
           }
@@ -41,6 +44,25 @@ void Monitor::remove(const Request& request) {
 }
 
 // A web page could reach loopback by a name that its own name server aims there.
+std::string Monitor::response_to(const char* head, int socket) const {
+    const std::string_view line(head);
+    if (!line.starts_with("GET ") && !line.starts_with("HEAD ")) {
+        return http_response("501 Not Implemented", "this port is read-only\n");
+    }
+    const std::string_view host = host_in(header_in(head, "Host"));
+    if (listener_.is_loopback() && !host.empty() && !is_loopback_name(host)) {
+        return http_response("403 Forbidden", "the Host header must be localhost or 127.0.0.1\n");
+    }
+    const std::string_view target = line.substr(line.find(' ') + 1);
+    const std::string_view path = target.substr(0, target.find_first_of(" ?"));
+    const std::optional<link::SocketAddress> peer = peer_of(socket);
+    if (!peer) {
+        return "";
+    }
+    const auto allowed = check_http_access(head, path, ip_of(*peer), options_);
+    return allowed ? respond_(path) : http_response("403 Forbidden", allowed.error() + '\n');
+}
+
 void Monitor::serve(Request& request) {
     tcp_begin_round(request.socket.tcp());
     const char* const head = websocket_read_head(request.socket.web());
@@ -50,16 +72,8 @@ void Monitor::serve(Request& request) {
         }
         return;
     }
-    const std::string_view line(head);
-    const std::string_view path = line.substr(line.find(' ') + 1);
-    const std::string_view host = host_in(header_in(head, "Host"));
-    const bool wants_head = line.starts_with("HEAD ");
-    const std::string response =
-        !line.starts_with("GET ") && !wants_head
-            ? http_response("501 Not Implemented", "this port is read-only\n")
-        : listener_.is_loopback() && !host.empty() && !is_loopback_name(host)
-            ? http_response("403 Forbidden", "the Host header must be localhost or 127.0.0.1\n")
-            : respond_(path.substr(0, path.find_first_of(" ?")));
+    const bool wants_head = std::string_view(head).starts_with("HEAD ");
+    const std::string response = response_to(head, request.socket.tcp()->fd);
     request.socket.write(wants_head ? response.substr(0, response.find("\r\n\r\n") + 4) : response);
     request.socket.close(kRequestMax);
 }

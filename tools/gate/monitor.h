@@ -7,6 +7,7 @@
 
 #include "tools/daemon/listener.h"
 #include "tools/gate/client_socket.h"
+#include "tools/gate/options.h"
 
 namespace posthaste::gate {
 
@@ -15,7 +16,7 @@ class Monitor {
     // Returns a whole response.
     using Respond = std::function<std::string(std::string_view path)>;
 
-    explicit Monitor(Respond respond);
+    Monitor(const Options& options, Respond respond);
 
     // Returns where it listens.
     [[nodiscard]] std::expected<link::HostAndPort, std::string> listen(
@@ -29,9 +30,11 @@ class Monitor {
         link::Timer late;
     };
 
+    [[nodiscard]] std::string response_to(const char* head, int socket) const;
     void serve(Request& request);
     void remove(const Request& request);
 
+    const Options& options_;
     Respond respond_;
     link::Listener listener_;
     std::list<Request> requests_;

@@ -2,6 +2,7 @@
 #include "tools/gate/options.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 
 #include "controlplane/process/help_formatter.h"
 #include "controlplane/process/version.h"
@@ -21,7 +22,8 @@ constexpr const char* kFooter =
     "\n"
     "Agents use wss://HOST:4748 as their router address. Without --cert, the gate serves\n"
     "unencrypted ws://, which is allowed only on loopback or behind a proxy.\n"
-    "SIGHUP reloads the certificates. SIGTERM starts a graceful shutdown.\n"
+    "SIGHUP reloads the certificates, and closes the connections of revoked ones. SIGTERM\n"
+    "starts a graceful shutdown.\n"
     "The exit status is 2 for invalid options or files, and 1 for other startup failures.";
 
 struct Line {
@@ -29,6 +31,7 @@ struct Line {
     std::string listen;
     std::vector<std::string> routers{"127.0.0.1"};
     std::string http;
+    std::vector<std::string> http_allow_from;
     std::vector<std::string> proxies;
     double connection_age_s = 0;
     double drain_timeout_s = 5;
@@ -68,16 +71,11 @@ void declare_endpoints(CLI::App& app, Line& line) {
             "FILE",
             "Require a client certificate signed by one of these root or intermediate CAs (mTLS)")
             ->needs(cert);
-    CLI::Option* const client_crl =
-        add("--client-crl",
-            options.client_crl_file,
-            "FILE",
-            "Reject the client certificates that these CRLs revoke, in PEM format")
-            ->needs(client_ca);
-    app.add_flag("--close-revoked",
-                 options.closes_revoked,
-                 "After a reload, close the connections whose certificate a current CRL revokes")
-        ->needs(client_crl);
+    add("--client-crl",
+        options.client_crl_file,
+        "FILE",
+        "Reject the client certificates that these CRLs revoke, in PEM format")
+        ->needs(client_ca);
     add("--origin",
         options.origins,
         "URL",
@@ -94,6 +92,11 @@ void declare_endpoints(CLI::App& app, Line& line) {
         "ADDRESS",
         "Address for /metrics, /readyz, /livez and /connections (default: 127.0.0.1, on the "
         "--listen port plus 5000)");
+    add("--http-allow-from",
+        line.http_allow_from,
+        "NETWORK",
+        "Let this network read /connections too; repeatable (default: only loopback)")
+        ->allow_extra_args(false);
 }
 
 void declare_limits(CLI::App& app, Line& line) {
@@ -168,10 +171,27 @@ std::expected<std::vector<link::HostAndPort>, std::string> routers_in(
     return routers;
 }
 
-std::optional<routing::Prefix> network_in(const std::string& text) {
-    const auto address = routing::IpAddress::from_text(text);
-    return address ? routing::Prefix{*address, static_cast<std::uint8_t>(8 * address->size())}
-                   : routing::Prefix::from_text(text);
+// The gate compares IPv4-mapped addresses as IPv4.
+std::expected<std::vector<routing::Prefix>, std::string> networks_in(
+    const std::vector<std::string>& values) {
+    constexpr int kMappedBits = 96;
+    std::vector<routing::Prefix> networks;
+    for (const std::string& text : values) {
+        const auto address = IpAddress::from_text(text);
+        auto network =
+            address ? routing::Prefix{*address, static_cast<std::uint8_t>(8 * address->size())}
+                    : routing::Prefix::from_text(text);
+        if (!network) {
+            return std::unexpected("'" + text +
+                                   "' is not a valid network; use 10.0.0.7 or 10.0.0.0/24");
+        }
+        if (const IpAddress inner = unmapped(network->address);
+            inner != network->address && network->length >= kMappedBits) {
+            network = {inner, static_cast<std::uint8_t>(network->length - kMappedBits)};
+        }
+        networks.push_back(*network);
+    }
+    return networks;
 }
 
 std::expected<Options, std::string> complete(Line line) {
@@ -190,14 +210,13 @@ std::expected<Options, std::string> complete(Line line) {
     options.listen = *listen;
     options.routers = *routers;
     options.http = line.http.empty() ? std::nullopt : std::optional(*http);
-    for (const std::string& text : line.proxies) {
-        const std::optional<routing::Prefix> network = network_in(text);
-        if (!network) {
-            return std::unexpected("'" + text +
-                                   "' is not a valid network; use 10.0.0.7 or 10.0.0.0/24");
-        }
-        options.proxies.push_back(*network);
+    const auto proxies = networks_in(line.proxies);
+    const auto readers = networks_in(line.http_allow_from);
+    if (!proxies || !readers) {
+        return std::unexpected(!proxies ? proxies.error() : readers.error());
     }
+    options.proxies = *proxies;
+    options.http_allow_from = *readers;
     for (std::string& origin : options.origins) {
         const std::optional<std::string> usual = origin == "*" ? origin : usual_origin(origin);
         if (!usual) {
@@ -235,13 +254,21 @@ std::expected<Options, int> parse_options(int count, char** words) {
     app.add_flag(
         "--check",
         line.options.only_checks,
-        "Validate the options and files, warn of expired certificates and CRLs, then exit");
+        "Validate the options, files and addresses, warn of expired certificates and CRLs, then "
+        "exit");
     try {
         app.parse(count, words);
     } catch (const CLI::Success& request) {
         return std::unexpected(app.exit(request));
     } catch (const CLI::ParseError& error) {
-        link::say(std::string(error.what()) + "; see posthaste-gate --help");
+        const bool has_removed_option =
+            std::any_of(words, words + count, [](std::string_view word) {
+                return word.substr(0, word.find('=')) == "--close-revoked";
+            });
+        link::say(has_removed_option
+                      ? "--close-revoked has been removed, because a reload always closes the "
+                        "connections of revoked certificates; delete it"
+                      : std::string(error.what()) + "; see posthaste-gate --help");
         return std::unexpected(kWrongUsage);
     }
     return complete(std::move(line)).transform_error([](const std::string& fault) {

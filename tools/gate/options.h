@@ -19,11 +19,11 @@ struct Options {
     link::HostAndPort listen;                // an empty host: all addresses
     std::vector<link::HostAndPort> routers;  // at least one
     std::optional<link::HostAndPort> http;
+    std::vector<routing::Prefix> http_allow_from;
     std::string cert_file;  // empty: no TLS
     std::string key_file;
     std::string client_ca_file;
     std::string client_crl_file;
-    bool closes_revoked = false;
     std::vector<std::string> origins;  // as browsers write them, or "*"
     std::vector<routing::Prefix> proxies;
     std::size_t connections_max = 10'000;

@@ -128,6 +128,9 @@ std::string metrics_text(const Common& common, bool is_ready, const Validities& 
            single("expired_total",
                   "Connections closed by --max-connection-age.",
                   common.counters.expired) +
+           single("replaced_sockets_total",
+                  "UDP sockets replaced because the router had another agent at their address.",
+                  common.counters.replaced_sockets) +
            family("refused_total", "Connections rejected or closed by the gate.", refused) +
            single("failed_reloads_total",
                   "Failed reloads; the previous certificates remained in use.",

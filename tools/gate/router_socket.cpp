@@ -6,7 +6,6 @@
 #include <random>
 
 #include "routing/frame/shared_datagram.h"
-#include "tools/gate/addresses.h"
 #include "tools/gate/frames.h"
 
 extern "C" {
@@ -19,7 +18,6 @@ namespace {
 
 constexpr std::uint32_t kOwnNetwork = 0x7f40'0000;  // 127.64.0.0/10
 constexpr std::uint32_t kOwnHosts = 0x3f'ffff;
-constexpr int kPortTries = 32;
 constexpr int kSocketBytes = 4 << 20;
 constexpr std::size_t kAtOnce = 32;  // datagrams or trains of one system call
 
@@ -27,28 +25,30 @@ struct Control {
     alignas(cmsghdr) std::array<std::uint8_t, CMSG_SPACE(sizeof(int))> room;
 };
 
-std::uint16_t port_of(const link::SocketAddress& address) {
-    return ntohs(address.any.sa_family == AF_INET ? address.v4.sin_port : address.v6.sin6_port);
-}
-
 }  // namespace
 
 struct RouterSocket::TxBurst : ::tx_burst {};
 
 RouterSocket::Addresses::Addresses() : next_(std::random_device()()) {}
 
-int RouterSocket::connect_to(const link::SocketAddress& router, bool has_own_address) {
+int RouterSocket::open(const link::SocketAddress& router) {
     const int family = router.any.sa_family;
-    socket_ =
-        controlplane::Descriptor(::socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-    own_.v4 = {.sin_family = AF_INET,
-               .sin_addr = {htonl(kOwnNetwork + addresses_.next_++ % kOwnHosts)}};
+    controlplane::Descriptor opened(::socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    const bool has_own_address = router.is_loopback() && family == AF_INET;
+    link::SocketAddress own;
+    own.v4 = {.sin_family = AF_INET,
+              .sin_addr = {htonl(kOwnNetwork + addresses_.next_++ % kOwnHosts)}};
     socklen_t size = router.size();
-    if (!socket_.is_open() || (has_own_address && ::bind(socket_.get(), &own_.any, size) != 0) ||
-        ::connect(socket_.get(), &router.any, size) != 0 ||
-        ::getsockname(socket_.get(), &own_.any, &size) != 0) {
+    if (!opened.is_open() || (has_own_address && ::bind(opened.get(), &own.any, size) != 0) ||
+        ::connect(opened.get(), &router.any, size) != 0 ||
+        ::getsockname(opened.get(), &own.any, &size) != 0) {
         return errno;
     }
+    socket_ = std::move(opened);
+    own_ = own;
+    router_ = router;
+    uses_gso_ = is_loopback_ = router.is_loopback();
+    shares_datagrams_ = false;
     const auto set = [this](int level, int option, int value) {
         ::setsockopt(socket_.get(), level, option, &value, sizeof value);
     };
@@ -59,31 +59,6 @@ int RouterSocket::connect_to(const link::SocketAddress& router, bool has_own_add
         family == AF_INET ? IP_MTU_DISCOVER : IPV6_MTU_DISCOVER,
         IP_PMTUDISC_DO);
     return 0;
-}
-
-int RouterSocket::open(const link::SocketAddress& router) {
-    router_ = ip_of(router).to_text();
-    uses_gso_ = is_loopback_ = router.is_loopback();
-    shares_datagrams_ = false;
-    shares_address_ = !router.is_loopback() || router.any.sa_family != AF_INET;
-    for (int tries = 0; tries < kPortTries; ++tries) {
-        const int error = connect_to(router, !shares_address_);
-        if (error != 0 || !shares_address_ ||
-            !addresses_.quarantine_.contains(port_of(own_), link::Clock::now())) {
-            return error;
-        }
-    }
-    return EADDRINUSE;
-}
-
-void RouterSocket::quarantine(std::vector<routing::AgentId> agents) {
-    if (shares_address_ && socket_.is_open()) {
-        addresses_.quarantine_.add(port_of(own_), router_, std::move(agents), link::Clock::now());
-    }
-}
-
-void RouterSocket::note_registered(const routing::AgentId& agent, link::Time now) {
-    addresses_.quarantine_.note_moved(agent, router_, now);
 }
 
 void RouterSocket::send_individually(FrameBytes frames) {
@@ -130,16 +105,20 @@ void RouterSocket::flush(TxBurst& burst) {
     tx_burst_clear(&burst, shares_datagrams_);
 }
 
-void RouterSocket::send(Frame frames, const std::function<bool(Frame)>& allows) {
+void RouterSocket::send(Frame frames, const std::function<Verdict(Frame)>& filter) {
     TxBurst burst;
     tx_burst_clear(&burst, shares_datagrams_);
-    counters_.to_router.bytes += frames.size();
     while (!frames.empty()) {
         const Frame frame = frames.first(length_of(frames));
         frames = frames.subspan(frame.size());
+        const Verdict verdict = filter(frame);
+        if (verdict == Verdict::held) {
+            continue;
+        }
         ++counters_.to_router.received;
+        counters_.to_router.bytes += frame.size();
         const bool has_gso = uses_gso_ && !gso_failed_;
-        if (!allows(frame)) {
+        if (verdict == Verdict::drop) {
             ++counters_.dropped_source;
         } else if (tx_burst_join_gso(&burst, frame.data(), frame.size(), is_loopback_, has_gso) ==
                    NOT_IN_GSO_BATCH) {

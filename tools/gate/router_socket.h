@@ -10,13 +10,14 @@
 #include "tools/daemon/address.h"
 #include "tools/daemon/events.h"
 #include "tools/gate/counters.h"
-#include "tools/gate/port_quarantine.h"
 
 namespace posthaste::gate {
 
 class RouterSocket {
   public:
     using Frame = std::span<std::uint8_t>;
+
+    enum class Verdict : std::uint8_t { pass, drop, held };  // a held frame is offered again
 
     // To a router on loopback, each socket has an address of its own, and so is a host of its own.
     // Other sockets differ only in their ports.
@@ -28,18 +29,16 @@ class RouterSocket {
         friend class RouterSocket;
 
         std::uint32_t next_;
-        PortQuarantine quarantine_;
     };
 
     RouterSocket(Addresses& addresses, Counters& counters)
         : addresses_(addresses), counters_(counters) {}
 
-    // Returns 0 or an errno.
+    // Returns 0 or an errno. An open socket is replaced by one with another address or port, and
+    // stays open if that fails.
     [[nodiscard]] int open(const link::SocketAddress& router);
-    // Keeps its port from other connections while the router may send there for these agents.
-    void quarantine(std::vector<routing::AgentId> agents);
-    // The router now sends the agent's frames to this socket.
-    void note_registered(const routing::AgentId& agent, link::Time now);
+
+    [[nodiscard]] int reopen() { return open(router_); }
 
     void close() { socket_.reset(); }
 
@@ -47,15 +46,14 @@ class RouterSocket {
 
     [[nodiscard]] const link::SocketAddress& own_address() const { return own_; }
 
-    // Sends those of the whole frames that `allows` passes.
-    void send(Frame frames, const std::function<bool(Frame)>& allows);
+    // Sends those of the whole frames that `filter` passes.
+    void send(Frame frames, const std::function<Verdict(Frame)>& filter);
     // Reads one batch, and passes each frame, without the marks and padding of shared datagrams.
     void receive(const std::function<void(Frame)>& take);
 
   private:
     struct TxBurst;
 
-    [[nodiscard]] int connect_to(const link::SocketAddress& router, bool has_own_address);
     void flush(TxBurst& burst);
     void send_individually(std::span<const std::uint8_t> frames);
     void cut(Frame datagram, const std::function<void(Frame)>& take);
@@ -64,8 +62,7 @@ class RouterSocket {
     Counters& counters_;
     controlplane::Descriptor socket_;
     link::SocketAddress own_;
-    std::string router_;
-    bool shares_address_ = false;
+    link::SocketAddress router_;
     // Some ways lose trains without an error. Loopback and a socket port that shares do not.
     bool uses_gso_ = false;
     bool gso_failed_ = false;

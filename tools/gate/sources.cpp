@@ -8,9 +8,17 @@ namespace posthaste::gate {
 using routing::Type;
 
 Sources::~Sources() {
-    for (const routing::AgentId& id : owned()) {
-        owners_.erase(id);
+    disown();
+}
+
+void Sources::disown() {
+    for (auto& [id, source] : sources_) {
+        if (source.is_owned) {
+            owners_.erase(id);
+        }
+        source.is_owned = source.was_owned = false;
     }
+    owned_ = 0;
 }
 
 std::vector<routing::AgentId> Sources::owned() const {
@@ -19,14 +27,6 @@ std::vector<routing::AgentId> Sources::owned() const {
         if (source.is_owned) {
             ids.push_back(id);
         }
-    }
-    return ids;
-}
-
-std::vector<routing::AgentId> Sources::requested() const {
-    std::vector<routing::AgentId> ids;
-    for (const auto& [id, source] : sources_) {
-        ids.push_back(id);
     }
     return ids;
 }
@@ -45,18 +45,29 @@ bool Sources::allows_register(std::span<const std::uint8_t> frame, link::Time no
         std::erase_if(sources_, [](const auto& each) { return !each.second.is_owned; }) == 0) {
         return false;
     }
-    sources_[id].has_key = !in_payload(frame, routing::Tlv::public_key).empty();
-    offers_.add(frame);
+    Source& source = sources_[id];
+    source.has_key = !in_payload(frame, routing::Tlv::public_key).empty();
+    source.conversation = header_of(frame).conversation;
     return true;
 }
 
-bool Sources::receives(FrameBytes message) const {
-    const routing::WireHeader& header = header_of(message);
-    if (routing::Addressing{header.addressing()} != routing::Addressing::agent) {
-        return has_registered_ && offers_.may_include(header.destination);
+// A client can request the id of a previous owner, but does not know that owner's conversation id.
+// Anybody can get a cookie for any id.
+bool Sources::receives(FrameBytes frame) const {
+    const routing::WireHeader& header = header_of(frame);
+    const Type type = type_of(frame);
+    if (type == Type::message &&
+        routing::Addressing{header.addressing()} != routing::Addressing::agent) {
+        return owned_ != 0;
     }
     const auto found = sources_.find(header.destination);
-    return found != sources_.end() && found->second.was_owned;
+    if (found != sources_.end() &&
+        (found->second.was_owned ||
+         (type != Type::message && found->second.conversation == header.conversation))) {
+        return true;
+    }
+    return type == Type::cookie || (type == Type::error && header.destination == hello_.first &&
+                                    header.conversation == hello_.second);
 }
 
 // By the answer to its heartbeat, an agent learns that another process has taken its id.
@@ -64,11 +75,14 @@ bool Sources::allows(std::span<const std::uint8_t> frame, link::Time now) {
     if (type_of(frame) == Type::register_agent) {
         return allows_register(frame, now);
     }
+    if (type_of(frame) == Type::hello) {
+        hello_ = {header_of(frame).source, header_of(frame).conversation};
+        return true;
+    }
     const auto found = sources_.find(header_of(frame).source);
-    return type_of(frame) == Type::hello ||
-           (found != sources_.end() &&
-            (found->second.is_owned ||
-             (type_of(frame) == Type::heartbeat && found->second.was_owned)));
+    return found != sources_.end() &&
+           (found->second.is_owned ||
+            (type_of(frame) == Type::heartbeat && found->second.was_owned));
 }
 
 bool Sources::follow(std::span<const std::uint8_t> frame, link::Time now) {
@@ -84,6 +98,7 @@ bool Sources::follow(std::span<const std::uint8_t> frame, link::Time now) {
     if (asked == Type::deregister && source.is_owned) {
         owners_.erase(header.destination);
         sources_.erase(found);
+        --owned_;
     }
     if (asked != Type::register_agent) {
         return false;
@@ -93,7 +108,9 @@ bool Sources::follow(std::span<const std::uint8_t> frame, link::Time now) {
     Sources* const former = std::exchange(owners_[header.destination], this);
     if (former != nullptr) {
         former->sources_.at(header.destination).is_owned = false;
+        --former->owned_;
     }
+    ++owned_;
     source.is_owned = source.was_owned = has_registered_ = true;
     return former != this;
 }

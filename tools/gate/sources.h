@@ -11,7 +11,6 @@
 
 #include "tools/daemon/events.h"
 #include "tools/gate/frames.h"
-#include "tools/gate/offers.h"
 
 namespace posthaste::gate {
 
@@ -30,11 +29,18 @@ class Sources {
 
     // Whether a whole frame of the client may go to the router.
     [[nodiscard]] bool allows(std::span<const std::uint8_t> frame, link::Time now);
-    // Learns from a whole frame of the router. True: its destination is a new id of the connection.
+    // Learns from a frame that it receives. True: its destination is a new id of the connection.
     [[nodiscard]] bool follow(std::span<const std::uint8_t> frame, link::Time now);
 
-    // False: the router's message is for an earlier owner of the connection's UDP port.
-    [[nodiscard]] bool receives(FrameBytes message) const;
+    // False: the router's frame may be for a previous owner of the socket's address.
+    [[nodiscard]] bool receives(FrameBytes frame) const;
+
+    // Whether any other id that the router has at the socket's address belongs to a previous owner.
+    // That also holds for the only id of a connection, whose address a NAT may have changed.
+    [[nodiscard]] bool checks_socket() const { return owned_ == 0 || sources_.size() == 1; }
+
+    // The socket is unusable. Each id needs a new `ack` frame.
+    void disown();
 
     [[nodiscard]] bool is_owned(const routing::AgentId& id) const { return owners_.contains(id); }
 
@@ -46,14 +52,13 @@ class Sources {
     [[nodiscard]] bool has_registered() const { return has_registered_; }
 
     [[nodiscard]] std::vector<routing::AgentId> owned() const;
-    // Also the ids whose register the router may have accepted without an ACK so far.
-    [[nodiscard]] std::vector<routing::AgentId> requested() const;
 
   private:
     struct Source {
         bool has_key = false;  // in its last register
         bool is_owned = false;
         bool was_owned = false;
+        std::uint64_t conversation = 0;  // of its last register
         link::Duration lease{};
         link::Time renewed_at{};
     };
@@ -62,7 +67,8 @@ class Sources {
 
     Owners& owners_;
     std::map<routing::AgentId, Source> sources_;  // for which it has sent a register
-    Offers offers_;
+    std::size_t owned_ = 0;
+    std::pair<routing::AgentId, std::uint64_t> hello_{};  // the last one's source and conversation
     bool has_registered_ = false;
 };
 

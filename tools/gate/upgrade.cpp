@@ -15,13 +15,13 @@ constexpr std::size_t kShownBytesMax = 100;
 
 // A page of the gate's own name is no foreigner. A name that a stranger's name server aims at the
 // gate must not pass as such. With https its certificate prevents that, and loopback has no server.
-bool is_allowed(std::string_view origin, std::string_view host, std::span<const std::string> all) {
+bool is_listed(std::string_view origin, std::string_view host, std::span<const std::string> all) {
     const std::optional<std::string> usual = usual_origin(origin);
     const auto is_own = [&](const char* scheme) {
         return usual && usual == usual_origin(scheme + std::string(host));
     };
-    return std::ranges::count(all, "*") != 0 || std::ranges::count(all, usual) != 0 ||
-           is_own("https://") || (is_own("http://") && is_loopback_name(host_in(host)));
+    return std::ranges::count(all, usual) != 0 || is_own("https://") ||
+           (is_own("http://") && is_loopback_name(host_in(host)));
 }
 
 // A proxy appends to the last header, or adds one of its own.
@@ -76,6 +76,11 @@ std::optional<HttpRefusal> detect_proxy_protocol(std::string_view first_bytes) {
             " header; turn that off at the proxy, and use X-Forwarded-For with --behind-proxy"};
 }
 
+bool has_unlisted_origin(const char* head, std::span<const std::string> origins) {
+    const std::string_view origin = header_in(head, "Origin");
+    return origin.data() != nullptr && !is_listed(origin, header_in(head, "Host"), origins);
+}
+
 std::string_view header_in(const char* head, const char* name) {
     const http_value value = http_header(head, name);
     return {value.text, value.bytes};
@@ -116,8 +121,8 @@ std::expected<Upgrade, HttpRefusal> judge_upgrade(const char* head,
                                            "the request is not a WebSocket upgrade; a proxy must "
                                            "pass the headers Upgrade and Connection"});
     }
-    const std::string_view origin = header_in(head, "Origin");
-    if (origin.data() != nullptr && !is_allowed(origin, header_in(head, "Host"), origins)) {
+    if (has_unlisted_origin(head, origins) && !std::ranges::contains(origins, "*")) {
+        const std::string_view origin = header_in(head, "Origin");
         return std::unexpected(HttpRefusal{Refusal::origin,
                                            "403 Origin Not Allowed",
                                            "the origin " +

@@ -27,6 +27,9 @@ struct HttpRefusal {
 [[nodiscard]] std::expected<Upgrade, HttpRefusal> judge_upgrade(
     const char* head, std::span<const std::string> origins, bool is_hidden);
 
+// Whether a web page sends the request whose origin is neither the gate's own nor listed by name.
+[[nodiscard]] bool has_unlisted_origin(const char* head, std::span<const std::string> origins);
+
 // The last address in X-Forwarded-For that is not a trusted proxy, or else the farthest proxy.
 [[nodiscard]] std::optional<IpAddress> forwarded_client(const char* head,
                                                         std::span<const routing::Prefix> proxies);

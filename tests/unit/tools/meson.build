@@ -9,6 +9,7 @@ test(
       'link_credentials_test.cpp',
       'link_id_list_test.cpp',
       'link_liveness_test.cpp',
+      'link_loopback_test.cpp',
       'link_memory_test.cpp',
       'link_paths_test.cpp',
     ],
@@ -21,7 +22,7 @@ test(
   'unit-gate',
   executable(
     'unit-gate',
-    ['gate_offers_test.cpp', 'gate_registrations_test.cpp'],
+    ['gate_registrations_test.cpp', 'gate_sockets_test.cpp'],
     dependencies: [gate_parts, gtest_main],
   ),
   suite: 'unit',
