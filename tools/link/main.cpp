@@ -56,7 +56,7 @@ int run(const Options& options) {
     }
     prepare_process(2 * options.streams_max + 100);
     if (!options.command.empty()) {
-        // Else a command could read the key and all variables of this process in /proc.
+        // Else a command could read this process's memory, descriptors and variables in /proc.
         ::prctl(PR_SET_DUMPABLE, 0);
     }
     return run(options,

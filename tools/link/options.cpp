@@ -11,6 +11,7 @@
 #include "controlplane/process/version.h"
 #include "tools/daemon/duration_option.h"
 #include "tools/daemon/log.h"
+#include "tools/link/base/loopback.h"
 
 namespace posthaste::link {
 
@@ -27,7 +28,7 @@ constexpr const char* kFooter =
     "  posthaste-link expose mcp/files --allow callers.txt -- some-mcp-server\n"
     "  posthaste-link expose a2a/planner --allow callers.txt 127.0.0.1:3003\n"
     "  posthaste-link connect mcp/files\n"
-    "  posthaste-link connect a2a/planner --listen 127.0.0.1:3003\n"
+    "  posthaste-link connect a2a/planner --router 192.0.2.1 --trust servers.txt --listen 3003\n"
     "\n"
     "Options may also follow the subcommand.\n"
     "An ADDRESS is PORT (on 127.0.0.1), HOST:PORT or [IPv6]:PORT.\n"
@@ -40,11 +41,14 @@ constexpr const char* kFooter =
 constexpr const char* kExposeFooter =
     "To expose a command, give it after -- instead of ADDRESS. It runs once per stream, with the\n"
     "stream as its standard input and output and the caller's id in POSTHASTE_CALLER.\n"
-    "Callers may be able to access the command's files and environment: use --env and a sandbox.\n"
+    "It inherits only HOME, LOGNAME, PATH, SHELL, TERM and USER, and the variables of --env.\n"
+    "To pass fewer of these six, name the ones to keep, as in --env PATH.\n"
+    "It can read this user's files, including keys and secrets: use the service or a sandbox.\n"
     "Several processes may share one key file. SIGUSR1 lists the connected callers.\n"
     "NAME@PRIORITY*WEIGHT sets this provider's load balancing priority and weight.";
 
 constexpr const char* kConnectFooter =
+    "--trust or --trust-anyone is required with a gate, or with a router beyond loopback.\n"
     "Without --listen, standard input and output form a single stream, so any MCP client can run\n"
     "this as its \"command\". Several such processes may share one key file.";
 
@@ -52,7 +56,6 @@ constexpr const char* kConnectFooter =
 struct Line {
     Options options;
     std::string address;
-    bool anyone = false;
     double timeout_s = 5;
     double drain_timeout_s = -1;
     double silence_timeout_s = 600;
@@ -140,13 +143,13 @@ void declare_expose(CLI::App& app, Line& line) {
         verb.add_option("--allow", line.options.list_file, "File of authorized caller ids")
             ->type_name("FILE")
             ->check(kNotEmpty);
-    verb.add_flag(
-            "--allow-anyone", line.anyone, "Allow calls from any agent that can reach this one")
+    verb.add_flag("--allow-anyone",
+                  line.options.anyone,
+                  "Allow calls from any agent that can reach this one")
         ->excludes(allow);
-    verb.add_option(
-            "--env",
-            line.options.variables,
-            "Pass only the named environment variables to the command; repeatable (default: all)")
+    verb.add_option("--env",
+                    line.options.variables,
+                    "Pass this environment variable to the command; repeatable")
         ->type_name("NAME[=VALUE]")
         ->allow_extra_args(false)
         ->check(kVariable);
@@ -171,11 +174,14 @@ void declare_connect(CLI::App& app, Line& line) {
                     "Accept TCP connections on this address; port 0 selects a free port")
         ->type_name("ADDRESS")
         ->check(kNotEmpty);
-    verb.add_option("--trust",
-                    line.options.list_file,
-                    "File of trusted provider ids (default: trust any provider)")
-        ->type_name("FILE")
-        ->check(kNotEmpty);
+    CLI::Option* const trust =
+        verb.add_option("--trust", line.options.list_file, "File of trusted provider ids")
+            ->type_name("FILE")
+            ->check(kNotEmpty);
+    verb.add_flag("--trust-anyone",
+                  line.options.anyone,
+                  "Call any agent that offers the name (the default with a router on loopback)")
+        ->excludes(trust);
     verb.add_flag("--spread",
                   line.options.spread,
                   "Load-balance connections across providers; for stateless servers");
@@ -214,9 +220,13 @@ std::string fault_of(const Line& line) {
         options.agent.router_list().find("wss://") == std::string::npos) {
         return "certificates are for a gate; write its address as --router wss://HOST:PORT";
     }
-    if (exposes && options.list_file.empty() && !line.anyone) {
+    if (exposes && options.list_file.empty() && !options.anyone) {
         return "expose opens the server to other agents; list their ids with --allow FILE, or pass "
                "--allow-anyone";
+    }
+    if (options.list_file.empty() && !options.anyone && !are_on_loopback(options.agent.routers)) {
+        return "through a gate or a router beyond loopback, other hosts can offer " + options.name +
+               "; list the ids of your servers with --trust FILE, or pass --trust-anyone";
     }
     if (exposes && line.address.empty() == options.command.empty()) {
         return "expose needs one server; give its ADDRESS, or its command after --";

@@ -22,6 +22,7 @@ struct Options {
     AgentOptions agent;
     std::string name;
     std::string list_file;               // of --allow or --trust; empty: anyone
+    bool anyone = false;                 // --allow-anyone or --trust-anyone
     std::optional<HostAndPort> address;  // of the server, or of --listen
     std::optional<SocketAddress> path;   // of a server at a Unix socket
     std::vector<std::string> command;

@@ -9,6 +9,7 @@ test(
       'link_credentials_test.cpp',
       'link_id_list_test.cpp',
       'link_liveness_test.cpp',
+      'link_loopback_test.cpp',
       'link_memory_test.cpp',
       'link_paths_test.cpp',
     ],

@@ -29,7 +29,7 @@ std::expected<HostAndPort, std::string> Connector::listen(const HostAndPort& add
 }
 
 void Connector::start() {
-    if (providers_.trusted().path().empty()) {
+    if (providers_.trusted().path().empty() && !settings_.trusts_anyone) {
         say("warning: anyone who may offer " + settings_.name +
             " can answer; list its providers with --trust FILE");
     }

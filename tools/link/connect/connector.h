@@ -25,6 +25,7 @@ class Connector final : public Role {
         bool spread;
         Duration timeout;
         std::size_t streams_max;
+        bool trusts_anyone;  // --trust-anyone was given
     };
 
     Connector(const RoleContext& context, const Settings& settings, IdList trusted);

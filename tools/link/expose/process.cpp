@@ -8,11 +8,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <csignal>
 #include <cstdlib>
-#include <string_view>
+#include <map>
 #include <utility>
 
 #include "tools/daemon/log.h"
@@ -51,22 +52,25 @@ struct Pipe {
 };
 
 std::vector<std::string> environment_for(const Command& command, const Id& caller) {
-    constexpr std::string_view kCaller = "POSTHASTE_CALLER=";
-    std::vector<std::string> variables;
-    for (char** at = environ; command.variables.empty() && *at != nullptr; ++at) {
-        variables.emplace_back(*at);
+    // What the MCP SDKs pass to a stdio server. Naming some of them leaves out the others.
+    std::vector<std::string> wanted = {"HOME", "LOGNAME", "PATH", "SHELL", "TERM", "USER"};
+    if (std::ranges::find_first_of(wanted, command.variables) != wanted.end()) {
+        wanted.clear();
     }
-    for (const std::string& named : command.variables) {
-        if (named.find('=') != named.npos) {
-            variables.push_back(named);
+    wanted.append_range(command.variables);
+    wanted.push_back("POSTHASTE_CALLER=" + caller.to_text());
+    std::map<std::string, std::string> values;  // the last value of a name counts
+    for (const std::string& named : wanted) {
+        if (const std::size_t sign = named.find('='); sign != named.npos) {
+            values[named.substr(0, sign)] = named.substr(sign + 1);
         } else if (const char* const value = std::getenv(named.c_str())) {
-            variables.push_back(named + "=" + value);
+            values[named] = value;
         }
     }
-    std::erase_if(variables, [&](const std::string& variable) {
-        return variable.starts_with(kCaller) || variable.starts_with("NOTIFY_SOCKET=");
-    });
-    variables.push_back(std::string(kCaller) + caller.to_text());
+    std::vector<std::string> variables;
+    for (const auto& [name, value] : values) {
+        variables.push_back(name + "=" + value);
+    }
     return variables;
 }
 
@@ -96,6 +100,9 @@ int spawn(pid_t& pid, Command command, const Id& caller, int input, int output) 
     posix_spawn_file_actions_init(&actions);
     int error = posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
     error = error != 0 ? error : posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
+    // The service passes keys and secrets to this process as inherited descriptors.
+    error =
+        error != 0 ? error : posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
     if (error == 0) {
         error = ::posix_spawnp(&pid,
                                command.words.front().c_str(),

@@ -20,8 +20,7 @@ namespace posthaste::link {
 
 struct Command {
     std::vector<std::string> words;
-    // NAME or NAME=VALUE. Without any, it gets all variables of this process.
-    std::vector<std::string> variables;
+    std::vector<std::string> variables;  // of --env: NAME or NAME=VALUE
 };
 
 class Process {
