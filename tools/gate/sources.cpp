@@ -48,6 +48,7 @@ bool Sources::allows_register(std::span<const std::uint8_t> frame, link::Time no
     Source& source = sources_[id];
     source.has_key = !in_payload(frame, routing::Tlv::public_key).empty();
     source.conversation = header_of(frame).conversation;
+    has_had_several_ |= sources_.size() > 1;
     return true;
 }
 

@@ -36,8 +36,8 @@ class Sources {
     [[nodiscard]] bool receives(FrameBytes frame) const;
 
     // Whether any other id that the router has at the socket's address belongs to a previous owner.
-    // That also holds for the only id of a connection, whose address a NAT may have changed.
-    [[nodiscard]] bool checks_socket() const { return owned_ == 0 || sources_.size() == 1; }
+    // That also holds if the connection has only ever had one id. A NAT may change its address.
+    [[nodiscard]] bool checks_socket() const { return owned_ == 0 || !has_had_several_; }
 
     // The socket is unusable. Each id needs a new `ack` frame.
     void disown();
@@ -69,6 +69,7 @@ class Sources {
     std::map<routing::AgentId, Source> sources_;  // for which it has sent a register
     std::size_t owned_ = 0;
     std::pair<routing::AgentId, std::uint64_t> hello_{};  // the last one's source and conversation
+    bool has_had_several_ = false;                        // ids at once
     bool has_registered_ = false;
 };
 

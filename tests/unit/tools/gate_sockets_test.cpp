@@ -91,12 +91,14 @@ TEST_F(GateSockets, responses_pass_only_for_the_requests_of_the_connection) {
     EXPECT_TRUE(sources.receives(to(kOther, Type::cookie)));
 }
 
-TEST_F(GateSockets, the_socket_is_checked_unless_the_connection_has_another_id) {
+TEST_F(GateSockets, the_socket_is_checked_unless_another_id_may_be_the_connections_own) {
     EXPECT_TRUE(sources.checks_socket());
     enrol(sources, kOwn);
     EXPECT_TRUE(sources.checks_socket());
-    ASSERT_TRUE(sources.allows(request(kOther), {}));
+    enrol(sources, kOther);
     EXPECT_FALSE(sources.checks_socket());
+    std::ignore = sources.follow(to(kOther, Type::ack, Type::deregister), {});
+    EXPECT_FALSE(sources.checks_socket());  // the router remembers it for a moment
     std::ignore = sources.follow(to(kOwn, Type::ack, Type::deregister), {});
     EXPECT_TRUE(sources.checks_socket());
 }
