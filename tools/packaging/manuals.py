@@ -37,6 +37,7 @@ LINK_FILES = {
     "/etc/posthaste-link/INSTANCE.conf": "Settings for posthaste-link@INSTANCE.service.",
     "/etc/posthaste-link/INSTANCE.secret": "Tenant secret for token authentication. "
     "Only root needs to read it.",
+    "/etc/posthaste-link/INSTANCE.tls": "Client certificate and key for a gate (mode 600).",
     "/etc/posthaste-link/INSTANCE.key": "Private key shared by replicas (mode 600).",
     "/var/lib/posthaste-link/INSTANCE/key.pem": "Instance key, generated on first start.",
     "/var/lib/posthaste-link/INSTANCE/home/": "Home and working directory of exposed commands.",
