@@ -42,12 +42,18 @@ class Host:
         server.link = self.expose(*words, server.port, name=name)
         return server
 
+    def connect(self, *words, name=NAME, **options):
+        """With the default router, it has the default trust."""
+        has_router = any(str(word).startswith("--router") for word in self.words)
+        anyone = ["--trust-anyone"] if has_router and "--trust" not in words else []
+        return self.link("connect", name, *anyone, *words, **options)
+
     def caller(self, *words, name=NAME):
-        return Caller(self, self.link("connect", name, "--listen", 0, *words).listening())
+        return Caller(self, self.connect("--listen", 0, *words, name=name).listening())
 
     def stdio(self, *words, **options):
-        return self.link("connect", NAME, *words, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                         bufsize=0, **options)
+        return self.connect(*words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0,
+                            **options)
 
     def call(self, *words, data=b""):
         """Runs `connect` to its end. Returns its status, its output and its last line."""

@@ -164,14 +164,33 @@ def test_input_that_waits_keeps_no_command_alive_after_its_caller(lab, laptop, h
     wait_until(lambda: not runs(command), what=provider.text)
 
 
-def test_a_command_gets_only_the_variables_that_are_named(laptop):
-    laptop.expose("--env", "ONE", "--env", "TWO=a, b", "--env", "UNSET", "--", "env",
-                  env={**os.environ, "ONE": "1", "SECRET": "2"})
-    *named, caller = laptop.call()[1].decode().splitlines()
-    assert named == ["ONE=1", "TWO=a, b"] and caller.startswith("POSTHASTE_CALLER=")
+USUAL = {"HOME": "/home/ada", "LOGNAME": "ada", "PATH": os.defpath, "SHELL": "/bin/sh",
+         "TERM": "dumb", "USER": "ada"}
 
 
-def test_a_command_cannot_look_into_expose(laptop):
-    laptop.expose("--", "sh", "-c", "cat /proc/$PPID/environ 2>&1",
+@pytest.mark.parametrize("named, expected", [
+    ([], USUAL),
+    (["ONE", "TWO=a, b", "UNSET"], {**USUAL, "ONE": "1", "TWO": "a, b"}),
+    (["HOME=/srv", "POSTHASTE_CALLER=forged"], {**USUAL, "HOME": "/srv"}),
+    (["PATH", "ONE"], {"PATH": os.defpath, "ONE": "1"})],
+    ids=["default", "added", "replaced", "fewer"])
+def test_a_command_gets_only_the_usual_and_the_named_variables(lab, laptop, named, expected):
+    private = dict.fromkeys(["PASSWORD", "CREDENTIALS_DIRECTORY", "POSTHASTE_CALLER"], "private")
+    key = Key(lab, "caller")
+    laptop.expose(*(f"--env={word}" for word in named), "--", "env",
+                  env={**os.environ, **USUAL, **private, "ONE": "1"})
+    assert sorted(laptop.call(*key.option)[1].decode().splitlines()) == sorted(
+        f"{name}={value}" for name, value in {**expected, "POSTHASTE_CALLER": key.id}.items())
+
+
+def test_a_command_inherits_only_the_standard_descriptors(laptop):
+    with open(__file__, "rb") as file:
+        laptop.expose("--", "sh", "-c", "ls /proc/$$/fd; true", pass_fds=[file.fileno()])
+    assert laptop.call()[1].split() == [b"0", b"1", b"2"]
+
+
+@pytest.mark.parametrize("part", ["environ", "mem", "fd/0"])
+def test_a_command_cannot_look_into_expose(laptop, part):
+    laptop.expose("--", "sh", "-c", f"cat /proc/$PPID/{part} 2>&1",
                   prefix=["setpriv", "--bounding-set=-all"])
     assert laptop.call()[1].endswith(b"Permission denied\n")

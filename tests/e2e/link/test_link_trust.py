@@ -66,8 +66,43 @@ def test_only_a_trusted_provider_gets_a_stream(lab, laptop):
     rewrite(caller.link, key.list, stranger.link.id, ": 1 id")
     await_reset(*ends)
     both_ways(*caller.ends(stranger))
+
+
+@pytest.mark.parametrize("routers", [
+    ["10.9.0.1"], ["[fd09::1]:4747"], ["127.0.0.1", "10.9.0.1"], ["127.0.0.1,10.9.0.1"],
+    ["127.0.0.1.test"], ["localhost.test"], ["ws://127.0.0.1:4748"], ["wss://localhost"]], ids=str)
+def test_beyond_loopback_connect_must_be_told_whom_to_trust(lab, routers):
+    host = Host(lab, lab.namespace("alone"), *(f"--router={router}" for router in routers))
+    for words in ([], ["--check"], ["--listen", 0]):
+        refused = host.link("connect", NAME, *words)
+        assert refused.wait() == 2
+        line, = refused.lines()
+        assert "--trust FILE" in line and "--trust-anyone" in line
+    trust = "--trust", Key(lab, "server").list
+    assert [host.link("--check", "connect", NAME, *words).wait()
+            for words in (trust, ["--trust-anyone"], [*trust, "--trust-anyone"])] == [0, 0, 2]
+
+
+@pytest.mark.namespaces
+@pytest.mark.parametrize("hosts, router, status", [
+    ("127.0.0.1 localhost\n::1 localhost", "localhost:4747", 0),
+    ("127.0.0.1 localhost", "localhost", 0),
+    ("::1 localhost\n10.9.0.1 localhost", "localhost", 2),
+    ("127.0.0.1 router.test", "router.test", 2)])
+def test_localhost_is_the_only_name_that_can_count_as_loopback(lab, hosts, router, status):
+    file = lab.folder / "hosts"
+    file.write_text(f"{hosts}\n")
+    link = Host(lab, lab.namespace("alone"), "--router", router).link(
+        "--check", "connect", NAME,
+        prefix=["sh", "-c", f'mount --bind "{file}" /etc/hosts && exec "$@"', "sh"])
+    assert link.wait() == status
+
+
+def test_only_a_caller_that_was_told_nothing_warns(lab, laptop):
     warning = f"^warning: anyone who may offer {NAME} can answer"
-    assert laptop.caller().link.lines(warning) and not caller.link.lines(warning)
+    assert [bool(laptop.caller(*words).link.lines(warning))
+            for words in ([], ["--trust-anyone"], ["--trust", Key(lab, "server").list])] == [
+                True, False, False]
 
 
 def test_several_callers_share_a_key_file(lab, laptop):
@@ -117,9 +152,9 @@ def test_each_end_checks_that_the_tls_key_yields_the_id_of_the_frames(lab, lapto
     second, secret = "127.0.0.2", lab.folder / "a.secret"
     secret.touch(0o600)
     secret.write_text("s" * 32)
-    router = lab.router("far", [socket_port("edge", "edge", [second]),
-                                ("tenant a", {"secret_file": secret, "ids": keys["provider"].id})],
-                        laptop.space).start()
+    tenant = {"secret_file": secret, "ids": keys["provider"].id, "accept_from": "@anyone"}
+    router = lab.router("far", [socket_port("edge", "edge", [second], identity="open"),
+                                ("tenant a", tenant)], laptop.space).start()
     far = Host(lab, laptop.space, "--router", second, "--secret-file", secret, router=router)
     server = far.provider(*keys["provider"].option, "--allow", shown["caller"].list)
     Program(lab, laptop.space, between, NAME, "127.0.0.1",
