@@ -146,7 +146,7 @@ TEST(bench_forward, takes_the_settings_of_an_ini_file_and_prints_them) {
     const support::ScratchDirectory folder;
     const std::string ini = folder / "bench.ini";
     std::ofstream(ini) << "[dataplane]\nburst = 8\nshed = no\nudp_port = 4800\n"
-                          "[port card]\ndevice = 0000:01:00.0\nrole = edge\n"
+                          "[port card]\ndevice = 0000:01:00.0\nidentity = open\n"
                           "addresses = 192.0.2.1/24\nvlan = 9\nsource_check = tag\n";
     const Json report = figures({"--ini", ini});
     EXPECT_EQ(report["options"]["burst"], 8);
@@ -184,7 +184,7 @@ class bench_forward_ini : public testing::Test {
     // `more` continues the section of the first port.
     Finished run_with(const std::string& more, std::vector<std::string> words = {}) {
         const std::string ini = folder_ / "bench.ini";
-        std::ofstream(ini) << "[port agents]\ndevice = net_null0\nrole = edge\n"
+        std::ofstream(ini) << "[port agents]\ndevice = net_null0\nidentity = open\n"
                               "addresses = 10.0.0.1/24\n"
                            << more;
         words.insert(words.end(), {"--ini", ini, "--nic-model", "off"});
@@ -228,11 +228,12 @@ TEST_F(bench_forward_ini, sends_only_what_the_access_rules_allow_and_lists_the_t
 
 TEST_F(bench_forward_ini, refuses_a_setting_that_its_frames_would_not_meet) {
     const std::string second =
-        "[port b]\ndevice = net_null1\nrole = edge\naddresses = 10.0.1.1/24\n";
-    for (const std::string& setting : {std::string("agent_bytes_per_second = 1000\n"),
-                                       std::string("source_check = tag\n"),
-                                       std::string("[policy p]\nexpression = abc\nports = b\n"),
-                                       tenant("shop", "ports = b\n")}) {
+        "[port b]\ndevice = net_null1\nidentity = open\naddresses = 10.0.1.1/24\n";
+    for (const std::string& setting :
+         {std::string("agent_bytes_per_second = 1000\n"),
+          std::string("source_check = tag\n"),
+          std::string("[policy p]\nexpression = abc\naction = drop\nports = b\n"),
+          tenant("shop", "ports = b\n")}) {
         const Finished run = run_with(second + setting);
         EXPECT_EQ(run.status, 1);
         EXPECT_NE(run.err.find("cannot apply "), std::string::npos) << run.err;

@@ -5,10 +5,12 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <fstream>
 #include <numeric>
 #include <string>
 #include <vector>
 
+#include "tests/support/scratch_directory.h"
 #include "tools/benchmark/forward/forward_json.h"
 #include "tools/benchmark/forward/slices.h"
 #include "tools/benchmark/forward/variants.h"
@@ -34,7 +36,10 @@ TEST(forward_plan, starts_from_the_defaults_of_the_router) {
         return line.find("] device = ") != line.npos || line.find("] addresses = ") != line.npos ||
                line.find("] mac = ") != line.npos;
     });
-    EXPECT_EQ(settings, Words{"[agents] agents_max = 1000001"});
+    EXPECT_EQ(settings,
+              (Words{"[agents] agents_max = 1000001",
+                     "[port port0] identity = open",
+                     "[port port1] identity = open"}));
     EXPECT_EQ(plan.rig.population.senders(), 500'000U);
     EXPECT_EQ(plan.rig.population.capabilities, 1'000U);
     EXPECT_EQ(plan.rig.population.providers, 100U);
@@ -65,6 +70,27 @@ TEST(forward_plan, a_variant_brings_the_scenario_that_it_is_compared_with) {
 TEST(forward_plan, refuses_options_that_do_not_go_together) {
     EXPECT_FALSE(plan_forward({.traffic = "requests", .address = "all"}).has_value());
     EXPECT_FALSE(plan_forward({.variants = {"tags"}, .ingress = "fabric"}).has_value());
+}
+
+TEST(forward_plan, the_reference_gets_the_access_settings_of_this_build) {
+    const support::ScratchDirectory folder;
+    const std::string port = "[port a]\ndevice = net_null0\naddresses = 10.0.0.1/24\n";
+    const std::string tenant = "[tenant shop]\nsecret_file = /shop.secret\n";
+    std::ofstream(folder / "closed.ini") << port << tenant;
+    // What release 1.5.0 understands by the first file.
+    std::ofstream(folder / "open.ini") << port << "identity = open\n"
+                                       << tenant << "accept_from = @anyone\n";
+    const ForwardPlan plan = plan_forward({.ini = folder / "closed.ini"}).value();
+    const controlplane::Config& config = plan.rig.scenarios[0].config;
+
+    auto options = options_of(plan.options);
+    options["ini"] = folder / "open.ini";
+    const auto understood = [&options] {
+        return settings_of(plan_forward(options_from(options)).value().rig.scenarios[0].config, 1);
+    };
+    EXPECT_NE(understood(), settings_of(config, 1));
+    options["access"] = access_of(config);
+    EXPECT_EQ(understood(), settings_of(config, 1));
 }
 
 TEST(forward_plan, the_options_as_json_give_another_process_the_same_scenarios) {

@@ -52,6 +52,7 @@ struct ForwardOptions {
     unsigned trial_ms = 0;               // 0: one slice
     std::string checksums = "software";  // or nic
     std::vector<std::uint32_t> sizes{};  // further numbers of agents
+    std::string access{};  // only in forward-worker: see access_of(). Empty: as `ini` gives it
 
     [[nodiscard]] bool has_requests() const { return traffic == "requests" || !variants.empty(); }
 };

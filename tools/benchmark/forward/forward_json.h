@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "controlplane/config/config.h"
 #include "tools/benchmark/forward/forward.h"
 
 namespace posthaste::tools {
@@ -53,7 +54,34 @@ void visit_options(Options& options, Visit visit) {
     ForwardOptions options{.seconds = 0, .burst = 0, .payload = 0};
     visit_options(options,
                   [&json](const char* key, auto& value) { value = json.value(key, value); });
+    options.access = json.value("access", "");
     return options;
+}
+
+// The settings that decide who may send. Their defaults differ between releases, so the reference
+// gets them from this build instead of from its own reading of the ini file.
+[[nodiscard]] inline std::string access_of(const controlplane::Config& config) {
+    nlohmann::ordered_json json;
+    for (const controlplane::PortConfig& port : config.ports) {
+        json["identity"].push_back(port.identity);
+        json["source_check"].push_back(port.source_check);
+    }
+    for (const controlplane::TenantConfig& tenant : config.tenants) {
+        json["accept_from"].push_back(tenant.accept_from);
+    }
+    return json.dump();
+}
+
+// `access` is access_of() a Config with the same ports and tenants.
+inline void set_access(controlplane::Config& config, const std::string& access) {
+    const auto json = nlohmann::ordered_json::parse(access);
+    for (std::size_t i = 0; i < config.ports.size(); ++i) {
+        json.at("identity").at(i).get_to(config.ports[i].identity);
+        json.at("source_check").at(i).get_to(config.ports[i].source_check);
+    }
+    for (std::size_t i = 0; i < config.tenants.size(); ++i) {
+        json.at("accept_from").at(i).get_to(config.tenants[i].accept_from);
+    }
 }
 
 }  // namespace posthaste::tools

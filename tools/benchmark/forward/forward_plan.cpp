@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "tools/benchmark/forward/forward_json.h"
 #include "tools/benchmark/forward/overload.h"
 #include "tools/benchmark/forward/variants.h"
 
@@ -207,6 +208,9 @@ std::expected<ForwardPlan, std::string> plan_forward(const ForwardOptions& given
     auto config = bench_config(options.ini, plan.rig.population);
     if (!config.has_value()) {
         return std::unexpected(config.error());
+    }
+    if (!options.access.empty()) {
+        set_access(*config, options.access);
     }
     plan.rig.scenarios.push_back(plain_scenario(options, std::move(*config)));
     if (const std::string why = unapplied_setting(plan.rig.scenarios[0]); !why.empty()) {

@@ -72,7 +72,7 @@ class KeyedHost:
         settings["agents"] = {"agents_max": max(options.agents, agents),
                               "lease_default_ms": 3_600_000}
         settings["port edge"] = {"device": f"{af_packet('edge')},framecnt={(agents // 4 + 16) * 4}",
-                                 "role": "edge", "addresses": "10.1.0.1/24"}
+                                 "role": "edge", "addresses": "10.1.0.1/24", "identity": "open"}
         self.router = MeasuredRouter(lab, options, build, settings, space)
         self.hash = SipHash()
         self.message_id = 0

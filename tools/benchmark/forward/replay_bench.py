@@ -119,7 +119,7 @@ def capture_device(lab: Laboratory) -> str:
 def recorded_ports(devices: list[str]) -> Settings:
     """The ports of the recorded senders and receivers."""
     return {f"port port{number}": {"device": device, "role": "edge", "mac": BOX_MAC,
-                                   "addresses": f"10.0.{number}.1/24"}
+                                   "addresses": f"10.0.{number}.1/24", "identity": "open"}
             for number, device in enumerate(devices)}
 
 

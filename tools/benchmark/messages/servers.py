@@ -20,6 +20,7 @@ from lab.clock import REAL_CLOCK
 from lab.gate import Authority, Certificate, Gate
 from lab.laboratory import Laboratory
 from lab.namespaces import wait_until
+from lab.open_values import with_open_values
 from lab.router import DRAIN_MS, Router, ini_text
 from lab.socket_routers import Section, socket_port
 
@@ -86,11 +87,13 @@ def free_ports(count: int) -> list[int]:
 
 
 class DefaultRouter(Router):
-    """A router with the defaults of `posthaste --listen`, not the tables and cores of tests."""
+    """A router with the defaults of `posthaste --listen`, not the tables and cores of tests. It
+    admits anyone unless its sections say otherwise."""
 
     def configure(self, sections: list[tuple[str, dict[str, Any]]]) -> None:
         system = {"name": self.name, "run_dir": self.folder, "drain_ms": DRAIN_MS}
-        self.ini.write_text(ini_text([("system", system), *sections]), encoding="utf-8")
+        opened = with_open_values(sections, self.binary)
+        self.ini.write_text(ini_text([("system", system), *opened]), encoding="utf-8")
 
 
 def start_routers(lab: Laboratory, binary: pathlib.Path, buffer: int, row: Row,
