@@ -97,17 +97,24 @@ std::string value_of(Draw& draw, const KeyRow& key) {
                 return draw.chance(50) ? "10.9.0.2" : "10.9.0.3:7946, 10.9.0.4";
             }
             if (key.name == "ignore_advice") {
-                return draw.chance(50) ? "no_keyring" : "open_port:p0, settings_differ:identity";
+                return draw.chance(50) ? "settings_differ"
+                                       : "gate_agents_unrestricted, settings_differ:identity";
             }
             if (key.name == "metrics_names") {
                 return draw.chance(50) ? "ocr, faces/*" : "translate";
             }
             return draw.chance(50) ? "ocr, faces/near@7*3" : "translate@1000";
+        case KeyType::prefixes:  // the addresses of ports are set by hand
+            return key.rule == TextRule::network ? word_of(draw, "10.9.0.0/24, 0.0.0.0/0, fd00::1")
+                                                 : "";
         case KeyType::flags:
             return draw.chance(50) ? "dotall" : "utf8, caseless";
         case KeyType::text:
             if (key.rule == TextRule::endpoint) {
                 return key.name == "announce" ? word_of(draw, "203.0.113.1, 203.0.113.1:80") : "";
+            }
+            if (key.rule == TextRule::path_or_off) {
+                return draw.chance(50) ? "off" : "/run/" + draw.name();
             }
             if (key.rule == TextRule::listen) {
                 return word_of(draw, "off, 0.0.0.0, 10.9.0.1:80, [::1]:9747");
@@ -215,6 +222,9 @@ void draw_tenants(Draw& draw, Config& config) {
         tenant.ids = {"7e5" + std::to_string(i) + "*"};
         tenant.capabilities = {"vision" + std::to_string(i) + "/*", "mail/" + tenant.name};
         tenant.accept_from = {"t1", "@anonymous"};
+        if (draw.chance(30)) {
+            tenant.accept_from.clear();
+        }
         tenant.ports = {"p0"};
     }
 }

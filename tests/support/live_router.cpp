@@ -14,6 +14,7 @@
 #include "controlplane/identity/secret_files.h"
 #include "controlplane/policy/policy_rules.h"
 #include "controlplane/router.h"
+#include "routing/frame/answer_flags.h"
 #include "tests/support/eventually.h"
 #include "tests/support/frame_builder.h"
 #include "tests/support/numbered_id.h"
@@ -48,6 +49,7 @@ device = EDGE
 addresses = 10.0.0.1/24, 2001:db8::1/64
 gateway = 10.0.0.254
 mac = 02:00:00:00:00:01
+identity = open
 source_check = off
 regex_patterns = yes
 
@@ -56,12 +58,14 @@ device = net_null0,no-rx=1
 addresses = 10.0.1.1/24
 shared_address = 10.0.1.1
 vlan = 7
+identity = open
 
 [port edge2]
 device = net_memif0,role=client,id=0,socket-abstract=no,socket=DIR/nobody.memif
 addresses = 10.0.2.1/24, 10.255.0.1/32
 shared_address = 10.0.2.100
 link_wait_ms = 0
+identity = open
 
 [port fabric0]
 device = FABRIC
@@ -107,9 +111,12 @@ secret_file = DIR/secret
 ids = b111*
 capabilities = billing/*
 ports = edge1
+accept_from = @anyone
+exclusive = no
 
 [policy counted]
 expression = first
+action = count
 )";
 
 void replace_all(std::string& text, const std::string& from, const std::string& to) {
@@ -135,10 +142,12 @@ void write_capture(const std::string& path, const std::vector<FrameBytes>& frame
 
 constexpr std::size_t kMessages = 5'000;  // so many that some are sampled
 
-// Registers agent 1 with a pattern.
+// Registers agent 1 with a pattern, as through a gate, so that the router has advice.
 FrameBytes registration() {
     const std::string pattern{"\x25\x0d\x00\x00\x07\x00\x09vision/*", 15};
-    return build(control_spec(routing::Type::register_agent, {pattern.begin(), pattern.end()}));
+    FrameSpec spec = control_spec(routing::Type::register_agent, {pattern.begin(), pattern.end()});
+    spec.flags = routing::flag::through_gate;
+    return build(spec);
 }
 
 FrameBytes message() {

@@ -61,7 +61,7 @@ class Case:
     def ini(self) -> str:
         workers = len(self.cores) - 1 if self.cores else 2
         cores = f"cores = {', '.join(map(str, self.cores))}\n" if self.cores else ""
-        ports = "".join(f"[port p{number}]\ndevice = {card_on(node)}\nrole = edge\n"
+        ports = "".join(f"[port p{number}]\ndevice = {card_on(node)}\nidentity = open\n"
                         f"addresses = 10.{number}.0.1/24\nlink_wait_ms = 1\n"
                         for number, node in enumerate(self.cards, 1))
         if self.backup is not None:
@@ -70,8 +70,9 @@ class Case:
                                   f"members = {active}, {card_on(self.backup)}")
         if self.bond:
             ports += (f"[port p3]\nbond = lacp\nmembers = {', '.join(map(card_on, self.bond))}\n"
-                      "vlan = 3\nrole = edge\naddresses = 10.3.0.1/24\nlink_wait_ms = 1\n"
-                      "[port p4]\nparent = p3\nvlan = 4\nrole = edge\naddresses = 10.4.0.1/24\n")
+                      "vlan = 3\nidentity = open\naddresses = 10.3.0.1/24\nlink_wait_ms = 1\n"
+                      "[port p4]\nparent = p3\nvlan = 4\nidentity = open\n"
+                      "addresses = 10.4.0.1/24\n")
         return (f"[system]\ndrain_ms = 0\n[agents]\nagents_max = {self.agents}\n"
                 f"[dataplane]\nworkers = {workers}\nidle_sleep_us = 10000\n"
                 f"{ports}[eal]\n{cores}{self.more}\n")

@@ -224,6 +224,9 @@ TEST(admin_golden, every_command_has_the_keys_and_types_of_its_file_if_asked_in_
         LiveRouter router(LiveRouter::Kind::in_cluster);
         add_answer(shapes, router, "show routers");  // before r2 fails to answer ARP
         make_trouble(router);
+        // The router scans its agents for advice in slices, one with each check.
+        EXPECT_TRUE(
+            router.turn_until([&router] { return !router.answer("check")->at("advice").empty(); }));
         add_answer(shapes, router, "cluster check");
         router.keep_changing();
         for (const char* const line : kInCluster) {
@@ -231,7 +234,8 @@ TEST(admin_golden, every_command_has_the_keys_and_types_of_its_file_if_asked_in_
         }
     }
     LiveRouter router(LiveRouter::Kind::alone);
-    const std::string late = "regex_patterns = no\n\n[policy late]\nrules = /nowhere";
+    const std::string late =
+        "regex_patterns = no\n\n[policy late]\naction = drop\nrules = /nowhere";
     router.change_ini("regex_patterns = yes", late);
     EXPECT_FALSE(router.answer("reload").has_value()) << "its rules do not exist";
     add_answer(shapes, router, "show policies");

@@ -44,13 +44,15 @@ const Ini kBase = {
     {"dataplane",
      {{"idle_sleep_us", "1000"}, {"rx_descriptors", "256"}, {"tx_descriptors", "256"}}},
     {"agents", {{"agents_max", "1000"}}},
-    {"cluster", {{"address", "10.9.0.1"}}},
+    {"cluster", {{"address", "10.9.0.1"}, {"keyring", "off"}}},
     {"port edge0",
      {{"device", "net_null0,no-rx=1"},
       {"addresses", "10.0.0.1/24, 2001:db8::1/64"},
+      {"identity", "open"},
       {"shared_address", "10.0.0.100"},
       {"shared_address_interval_ms", "100"}}},
-    {"port edge1", {{"device", "net_null1,no-rx=1"}, {"addresses", "10.0.1.1/24"}}},
+    {"port edge1",
+     {{"device", "net_null1,no-rx=1"}, {"addresses", "10.0.1.1/24"}, {"identity", "open"}}},
     {"port fabric0",
      {{"device", "net_null2,no-rx=1"}, {"role", "fabric"}, {"addresses", "172.16.0.1/24"}}},
     {"port fabric1",
@@ -63,7 +65,8 @@ const Ini kBase = {
     {"route " ROUTED_ID, {{"router", "r2"}}},
     {"agent " AGENT_ID, {{"port", "edge0"}, {"address", "10.0.0.2"}}},
     {"policy words", {{"expression", "first"}, {"action", "count"}}},
-    {"tenant billing", {{"secret_file", "DIR/secret1"}}},
+    {"tenant billing",
+     {{"secret_file", "DIR/secret1"}, {"accept_from", "@anyone"}, {"exclusive", "no"}}},
 };
 
 struct Change {
@@ -76,7 +79,7 @@ struct Change {
 const std::map<std::string, Change> kChanges = {
     {"system log_level", {"error"}},
     {"system drain_ms", {"777"}},
-    {"system ignore_advice", {"open_port"}},
+    {"system ignore_advice", {"settings_differ"}},
     {"agents agents_per_port_max", {"77"}},
     {"agents reserve_percent", {"50"}},
     {"agents capabilities_max", {"7"}},
@@ -112,6 +115,7 @@ const std::map<std::string, Change> kChanges = {
     {"cluster push_ms", {"777"}},
     {"cluster digest_ms", {"777"}},
     {"cluster forget_ms", {"777777"}},
+    {"http allow_from", {"10.9.0.0/24"}},
     {"port addresses", {"10.0.0.7/24"}},
     {"port gateway", {"10.0.0.254"}},
     {"port gateway6", {"2001:db8::fe"}},
@@ -177,6 +181,7 @@ const std::map<std::string, Change> kChanges = {
 const std::set<std::string> kNotCopied = {"system drain_ms",
                                           "system ignore_advice",
                                           "agents owner_hold_ms",
+                                          "http allow_from",
                                           "port keyless_moves",
                                           "port reset_on_stall"};
 

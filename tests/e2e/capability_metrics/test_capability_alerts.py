@@ -85,7 +85,7 @@ DROPS = 'port_dropped_frames_total{reason="%s",'
 
 
 @pytest.mark.parametrize("given, alert", [
-    ({'advice{code="open_port",': ["1x12"]}, "SecurityGap"),
+    ({'advice{code="gate_agents_unrestricted",': ["1x12"]}, "SecurityGap"),
     ({'advice{code="settings_differ",': ["0x6 1x2 0x3"]}, None),
     ({'refusals_total{cause="unknown_secret",': [LASTING]}, "AgentsRefused"),
     ({'refusals_total{cause="draining",': [LASTING]}, None),

@@ -106,7 +106,7 @@ def test_it_has_ipv6_and_tags_on_the_last_of_32_ports_beside_a_policy(lab, build
     idle = [(f"port idle{n}", {"device": f"net_null{n},no-rx=1", "addresses": f"10.63.{n}.1/24",
                                "mtu": 1280}) for n in range(31)]
     last = port("last", "edge", ["10.99.0.1/24", "10.62.0.1/24", "fd62::1/64"], source_check="tag")
-    policy = ("policy idle", {"expression": "secret", "ports": "idle0"})
+    policy = ("policy idle", {"expression": "secret", "action": "count", "ports": "idle0"})
     router = lab.router("r", [*idle, last, policy], space).start()
     python = ["env", f"PYTHONPATH={CLIENT}", sys.executable, "-c"]
     lab.spawn(host.command(*python, ECHO, "fd62::1"), subprocess.DEVNULL)

@@ -137,7 +137,7 @@ def test_agents_and_rules_take_memory_and_time(lab):
     with moving(west, worker_busy_seconds_total=RISES):
         network.registered("a1")
     with moving(west, heap_bytes=RISES, resident_bytes=RISES):
-        change(west, ("policy words", {"expression": "secret"}))
+        change(west, ("policy words", {"expression": "secret", "action": "count"}))
     west.command("show", "cycles", reset=True)
     with moving(west, longest_cycle_seconds=RISES):
         change(west, *((f"agent {uuid.uuid4()}", {"port": "edge1", "address": "10.1.1.2"})

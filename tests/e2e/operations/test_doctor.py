@@ -36,7 +36,7 @@ class Patient:
         return done.stdout
 
     def complaints(self, interface, driver="net_af_packet0", status=0):
-        self.ini.write_text("[eal]\nhugepages = no\nshare_cores = yes\n[port a]\nrole = edge\n"
+        self.ini.write_text("[eal]\nhugepages = no\nshare_cores = yes\n[port a]\nidentity = open\n"
                             f"device = {driver},iface={interface}\naddresses = 10.1.0.1/24\n")
         answer = json.loads(self.doctor("--config", self.ini, "--json", status=(status,)))
         return [finding for finding in answer["findings"]

@@ -100,7 +100,7 @@ def test_the_printed_commands_work_in_a_checkout(laptop):
     laptop.prefix.pop()
     laptop.follow(router)
     said = router.log_text() + laptop.ctl("doctor").stdout + laptop.ctl("check", check=False).stdout
-    assert not re.search("EAL|hugepage|card|NIC|isolcpus|open to all", said), said
+    assert not re.search("EAL|hugepage|card|NIC|isolcpus", said), said
     maps = pathlib.Path(f"/proc/{router.process.pid}/maps").read_text()
     assert "librte_mempool_ring" in maps and "librte_net_tap" not in maps
 
@@ -187,9 +187,9 @@ def test_all_clients_take_an_address_with_a_port(laptop, build, with_examples):
 
 @pytest.mark.parametrize("words, status, text", [
     (["--listen", "127.0.0.1:4000"], 1, "another process uses this UDP port"),
-    (["--listen", ":4000"], 1, "another process uses this UDP port"),
+    (["--listen", ":4000", "--allow-anyone"], 1, "another process uses this UDP port"),
     (["--check", "--listen", "127.0.0.1:4000"], 2, "another process uses this UDP port"),
-    (["--listen", "192.0.2.1"], 1, "no interface of this machine has the address"),
+    (["--listen", "192.0.2.1", "--allow-anyone"], 1, "no interface of this machine has the address"),
     (["--listen", "127.0.0.1:70000"], 2, "not a port"),
     (["--listen", "127.0.0.1", "a.ini"], 2, "--listen takes no file (a.ini)"),
     (["--check", "a.ini", "--listen", "127.0.0.1"], 2, "--listen takes no file (a.ini)"),
@@ -201,18 +201,19 @@ def test_what_cannot_start_is_refused_with_its_cause(laptop, words, status, text
     assert (refused.returncode, refused.stdout) == (status, "") and text in refused.stderr
 
 
-def test_an_address_other_than_loopback_gets_a_warning(laptop):
+def test_an_address_other_than_loopback_needs_an_admission_option(laptop):
     def check(*words):
         done = laptop.run(laptop.posthaste, *words)
         assert done.stdout.startswith("--listen: ok\n")
         return done.stderr
     assert check("--listen", "127.0.0.1", "--listen", "[::1]", "--check") == ""
-    assert "open to all at 192.0.2.1:4747." in check("--check", "--elsewhere", "--listen=192.0.2.1")
+    assert check("--check", "--elsewhere", "--listen=192.0.2.1", "--allow-anyone") == ""
     assert not (laptop.lab.folder / "posthaste").exists()
+    refused = laptop.run(laptop.posthaste, "--listen", ":4747", check=False)
+    assert refused.returncode == 2
+    assert "--secret-file" in refused.stderr and "--allow-anyone" in refused.stderr
     laptop.prefix.append(f"--wd={ROOT}")
-    router = laptop.start("--listen", ":4747", "--log-level", "error")
-    assert "warning: the port is open to all at 0.0.0.0:4747, [::]:4747." in router.log_text()
-    laptop.follow(router)
+    laptop.follow(laptop.start("--listen", ":4747", "--allow-anyone"))
 
 
 def test_a_reload_changes_nothing_and_a_file_takes_over(laptop):

@@ -57,7 +57,7 @@ def test_a_scraper_that_accepts_both_formats_gets_openmetrics(network):
 def test_a_router_with_everything_has_every_metric_and_agents_add_none(lab, table):
     secrets = write_secrets(lab.folder / "secrets", "s" * 32)
     cluster = steady_cluster(lab, 2, extra=[
-        ("policy words", {"expression": "secret"}),
+        ("policy words", {"expression": "secret", "action": "count"}),
         ("tenant billing", {"secret_file": secrets, "bytes_per_second": 1})])
     router = cluster.routers[1]
     site = ("port site", {"device": "net_null0,no-rx=1", "addresses": "10.77.0.2/24",

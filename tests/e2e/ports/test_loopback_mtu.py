@@ -13,7 +13,7 @@ from testing import npm
 from testkit.hosts import CLIENT
 
 PORT = "[port a]\ndevice = socket\nrole = edge\naddresses = 127.0.0.1\n"
-SECOND = "[port b]\ndevice = socket\nrole = edge\nudp_port = 4748\naddresses = "
+SECOND = "[port b]\ndevice = socket\nidentity = open\nudp_port = 4748\naddresses = "
 
 ECHO = """
 import asyncio, os, posthaste, sys

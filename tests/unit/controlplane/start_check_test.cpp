@@ -21,7 +21,7 @@ class start_check : public testing::Test {
         std::ofstream(ini)
             << "[system]\nname = box\nrun_dir = " << root.path().string()
             << "\n[agents]\nagents_max = 1000\n[eal]\nhugepages = no\nshare_cores = yes\n"
-               "[port a]\naddresses = 10.0.0.1/24\ndevice = net_null0\n"
+               "[port a]\naddresses = 10.0.0.1/24\ndevice = net_null0\nidentity = open\n"
             << more;
     }
 
@@ -53,16 +53,17 @@ TEST_F(start_check, a_good_file_has_no_problem_and_nothing_is_created) {
 
 TEST_F(start_check, every_problem_is_named_with_its_line) {
     const Lines found = problems(
-        "[port b]\naddresses = 10.0.1.1/24\ndevice = net_af_packet0,iface=nowhere0\n"
+        "[port b]\naddresses = 10.0.1.1/24\ndevice = net_af_packet0,iface=nowhere0\nidentity = "
+        "open\n"
         "[port c]\naddresses = 10.0.2.1/24\nrole = fabric\ndevice = net_no_such0\n"
         "[cluster]\naddress = 192.0.2.1\nkeyring = /nowhere/keys\n");
     EXPECT_EQ(
         found,
-        (Lines{ini + ":14: [port b] device: there is no network interface 'nowhere0'",
-               ini + ":18: [port c] device: DPDK has no driver for the device net_no_such0",
-               ini + ":21: [cluster] keyring /nowhere/keys: cannot read the file: No such file "
+        (Lines{ini + ":15: [port b] device: there is no network interface 'nowhere0'",
+               ini + ":20: [port c] device: DPDK has no driver for the device net_no_such0",
+               ini + ":23: [cluster] keyring /nowhere/keys: cannot read the file: No such file "
                      "or directory",
-               ini + ":20: [cluster] address: 192.0.2.1: no interface of this machine has the "
+               ini + ":22: [cluster] address: 192.0.2.1: no interface of this machine has the "
                      "address"}));
     const Answer answer = check();
     EXPECT_EQ(answer.exit_code, 2);
@@ -81,7 +82,7 @@ TEST_F(start_check, agents_that_do_not_fit_the_tables_are_a_problem_on_every_mac
     }
     const Lines found = problems(agents);
     ASSERT_EQ(found.size(), 1U);
-    EXPECT_TRUE(found[0].starts_with(ini + ":62: [agent 00000000-0000-4000-8000-000000000026] "))
+    EXPECT_TRUE(found[0].starts_with(ini + ":63: [agent 00000000-0000-4000-8000-000000000026] "))
         << found[0];
     EXPECT_EQ(check(true).exit_code, 2);
 }
@@ -91,7 +92,7 @@ TEST_F(start_check, a_folder_that_cannot_be_made_is_a_problem) {
     write("[admin]\nsocket = " + (root / "file/box.sock") + "\n");
     const Answer answer = check();
     EXPECT_EQ(answer.exit_code, 2);
-    EXPECT_NE(answer.err.find(":13: [admin] socket: " + (root / "file") + " is not a directory"),
+    EXPECT_NE(answer.err.find(":14: [admin] socket: " + (root / "file") + " is not a directory"),
               std::string::npos)
         << answer.err;
 }
@@ -121,9 +122,10 @@ TEST_F(start_check, a_store_of_another_program_is_a_problem) {
 }
 
 TEST_F(start_check, what_the_running_router_holds_is_no_problem) {
-    std::ofstream(ini) << "[system]\nname = box\nrun_dir = " << root.path().string()
-                       << "\n[eal]\nhugepages = no\nshare_cores = yes\nmemory_mb = 1048576\n"
-                          "[port a]\ndevice = net_null0\naddresses = 10.0.0.1/24\n";
+    std::ofstream(ini)
+        << "[system]\nname = box\nrun_dir = " << root.path().string()
+        << "\n[eal]\nhugepages = no\nshare_cores = yes\nmemory_mb = 1048576\n"
+           "[port a]\ndevice = net_null0\naddresses = 10.0.0.1/24\nidentity = open\n";
     const Answer alone = check();
     EXPECT_EQ(alone.exit_code, 2);
     EXPECT_NE(alone.err.find(":7: [eal] memory_mb: not enough memory: "), std::string::npos)
@@ -142,13 +144,15 @@ TEST_F(start_check, what_the_running_router_holds_is_no_problem) {
 }
 
 TEST_F(start_check, rule_files_of_another_machine_are_left_out) {
-    write("[policy p]\nrules = /nowhere/words\n[policy q]\nexpression = do(g\n");
+    write(
+        "[policy p]\naction = drop\nrules = /nowhere/words\n[policy q]\naction = drop\nexpression "
+        "= do(g\n");
     const Answer here = check();
     EXPECT_NE(here.err.find("/nowhere/words: cannot read the file"), std::string::npos) << here.err;
     const Answer elsewhere = check(true);
     EXPECT_EQ(elsewhere.exit_code, 2) << "an expression is as bad there";
     EXPECT_EQ(elsewhere.err.find("cannot read"), std::string::npos) << elsewhere.err;
-    write("[policy p]\nrules = /nowhere/words\n");
+    write("[policy p]\naction = drop\nrules = /nowhere/words\n");
     const Answer good = check(true);
     EXPECT_EQ(good.exit_code, 0);
     EXPECT_NE(good.err.find("/nowhere/words is not on this machine"), std::string::npos)

@@ -13,9 +13,10 @@ using posthaste::controlplane::parse_config;
 
 const std::string kTwoCards =
     "[store]\npath = /var/lib/posthaste/store.db\n"
-    "[port a]\ndevice = 03:00.0\nrole = edge\naddresses = 10.1.0.1/24\nmtu = 9000\n"
+    "[port a]\ndevice = 03:00.0\nidentity = open\naddresses = 10.1.0.1/24\nmtu = 9000\n"
     "[port b]\ndevice = 04:00.0\nrole = fabric\naddresses = 10.0.0.1/24\nvlan = 5\n";
-const std::string kThirdCard = "[port c]\ndevice = 05:00.0\nrole = edge\naddresses = fd00::1/64\n";
+const std::string kThirdCard =
+    "[port c]\ndevice = 05:00.0\nidentity = open\naddresses = fd00::1/64\n";
 
 std::expected<Plan, std::string> plan_of(const std::string& text,
                                          const std::vector<std::string>& words) {
@@ -53,7 +54,7 @@ TEST(selftest_plan, options_replace_the_vlans_and_mtus_of_the_file) {
 TEST(selftest_plan, the_members_of_the_only_bond_are_tried_with_all_its_vlans) {
     const std::string rack =
         "[port a]\nbond = lacp\nmembers = 03:00.0, 03:00.1\nmac = 02:00:00:00:00:01\nvlan = 5\n"
-        "role = edge\naddresses = 10.1.0.1/24\n"
+        "identity = open\naddresses = 10.1.0.1/24\n"
         "[port b]\nparent = a\nvlan = 6\nmtu = 9000\nrole = fabric\naddresses = 10.0.0.1/24\n";
     const Plan plan = plan_of(rack, {}).value();
     EXPECT_EQ(plan.networks, (std::vector<Network>{{5, 1'500}, {6, 9'000}}));

@@ -19,7 +19,7 @@ Config two_workers_on_two_ports() {
                "[lookup]\ntable = no\ncache_kb = 64\n"
                "[capabilities]\nconversations = 4096\nfan_out_max = 9\nlocal_first = yes\n"
                "[port a]\ndevice = net_null0\nrole = edge\naddresses = 10.0.0.1/24, fd00::1/64\n"
-               "queues = 3\nvlan = 7\nsource_check = tag\nerror_rate = 900\n"
+               "queues = 3\nvlan = 7\nidentity = open\nsource_check = tag\nerror_rate = 900\n"
                "[port b]\ndevice = net_null1\nrole = fabric\naddresses = 10.1.0.1/24\n",
                "test.ini")
         .value();
