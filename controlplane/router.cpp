@@ -447,7 +447,14 @@ void Router::add_operation(std::optional<LogLevel> log_level) {
                       get<MonitoringModule>(),
                       get<AdviceModule>(),
                       policy.policies(),
-                      cluster});
+                      cluster,
+                      {config_,
+                       clock_,
+                       tables.rib(),
+                       *publisher_,
+                       get<StoreModule>(),
+                       get<IdentityModule>(),
+                       get<ReloadModule>()}});
 }
 
 std::expected<void, std::string> Router::start() {

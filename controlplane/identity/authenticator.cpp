@@ -107,6 +107,13 @@ bool Authenticator::follow_config() {
     return concerns;
 }
 
+bool Authenticator::refuse_secrets(const std::set<std::uint64_t>& secrets) {
+    const bool concerns = !std::ranges::includes(tenants_.revoked(), secrets);
+    rules_version_ += concerns ? 1 : 0;
+    tenants_.set_revoked(secrets);
+    return concerns;
+}
+
 void Authenticator::note_changes(const Rules& next) {
     ports_changed_in_.resize(next.ports.size());
     for (std::size_t port = 0; port < rules_.ports.size(); ++port) {
@@ -295,6 +302,12 @@ Authenticator::Checked Authenticator::make_session_key(const ControlRequest& req
 std::expected<bool, routing::RibError> Authenticator::admit(const ControlRequest& request,
                                                             routing::Registration& wanted,
                                                             std::uint64_t now_ms) {
+    if (postpones_tokens_ && request.has_right_token) {
+        return std::unexpected(routing::RibError{
+            .code = routing::ErrorCode::rate_limited,
+            .detail = "this router is starting, and checks its secrets with the other routers",
+            .postponed = routing::Postponed::by_rate_limit});
+    }
     const PortConfig& port = config_.ports[request.from.port];
     routing::Credentials& credentials = wanted.credentials;
     if (!request.public_key.empty()) {

@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -54,6 +55,12 @@ class Authenticator {
     // secrets changed. Each reload counts as a change for a tenant with several secrets: clients
     // read their secret file only when they register.
     [[nodiscard]] Standing standing_of(const routing::AgentRecord& agent) const;
+
+    // See Tenants::set_revoked(). True: the standing of some agents may have changed.
+    bool refuse_secrets(const std::set<std::uint64_t>& secrets);
+
+    // Agents with a valid token are told to retry, until the secrets are known to be current.
+    void postpone_tokens(bool postpones) noexcept { postpones_tokens_ = postpones; }
 
     // See Tenants::note_removed().
     void note_removed(std::uint64_t secret) { tenants_.note_removed(secret); }
@@ -143,6 +150,7 @@ class Authenticator {
     std::uint32_t rules_version_ = routing::SessionKey::kFirstRules;
     std::uint64_t cycle_ms_ = 0;  // all requests of a cycle are served with the same time
     unsigned key_operations_ = 0;
+    bool postpones_tokens_ = false;
     Counters counters_;
     Refusals refusals_;
     std::vector<routing::AgentId> changed_proofs_;

@@ -7,6 +7,7 @@
 #include <expected>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -66,6 +67,13 @@ class IdentityModule final : public Module {
     void begin_drain(std::uint64_t /*now_ms*/) override { ownership_.set_draining(); }
 
     void on_decided(Decided serve) { decided_ = std::move(serve); }
+
+    // Refuses these secrets although the configuration has them, and removes their agents.
+    void refuse_secrets(const std::set<std::uint64_t>& secrets) {
+        if (authenticator_.refuse_secrets(secrets)) {
+            review_.begin();
+        }
+    }
 
     [[nodiscard]] Ownership& ownership() noexcept { return ownership_; }
 

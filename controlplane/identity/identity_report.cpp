@@ -42,7 +42,8 @@ Json describe_tenants(const Tenants& tenants, const Config& config, const routin
                                {"secret", i + 1},
                                {"id", hex_text(secret.id)},
                                {"agents", counts.of_secret(secret.id)},
-                               {"tokens", secret.tokens}});
+                               {"tokens", secret.tokens},
+                               {"revoked", tenants.revoked().contains(secret.id)}});
         }
         rows.push_back({{"tenant", written.name},
                         {"agents", counts.of_tenant(tenant.number)},

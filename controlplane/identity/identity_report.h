@@ -15,8 +15,8 @@ namespace posthaste::controlplane {
 
 // {tenants: [{tenant, agents, agents_max: number|null, stale_secret: agents whose secret is not
 // known to be in the file, refused: registrations with a valid token, ports, ids, capabilities}],
-// secrets: [{tenant, secret: its place in the file, id: as tokens name it, agents, tokens}],
-// ports: [{port, identity, agents, without_token}]}
+// secrets: [{tenant, secret: its place in the file, id: as tokens name it, agents, tokens, revoked:
+// the other routers have removed it}], ports: [{port, identity, agents, without_token}]}
 //
 // refused and tokens count since the rules of identity last changed.
 [[nodiscard]] Json describe_tenants(const Tenants& tenants,

@@ -52,7 +52,9 @@ std::uint64_t secret_id(const std::string& secret) {
 }
 
 Tenants::Tenants(const std::vector<TenantConfig>& tenants, const Tenants& before)
-    : exclusive_(exclusive_names_of(tenants, true)), removed_(before.removed_) {
+    : exclusive_(exclusive_names_of(tenants, true)),
+      removed_(before.removed_),
+      revoked_(before.revoked_) {
     for (const TenantConfig& config : tenants) {
         Tenant tenant{config, routing::tenant_number(config.name)};
         for (std::string& id : tenant.config.ids) {
@@ -169,6 +171,12 @@ Standing Tenants::standing_of(const routing::AgentRecord& agent,
     const Tenant* const before = of_number(shown.tenant);
     // The store of release 0.1.0 has no ids of secrets.
     const Tenant* const now = shown.secret == 0 ? before : of_secret(shown.secret);
+    const auto may_have_used = [&](const Secret& secret) {
+        return (shown.secret == 0 || shown.secret == secret.id) && revoked_.contains(secret.id);
+    };
+    if (now != nullptr && std::ranges::any_of(now->secrets, may_have_used)) {
+        return Standing::unruled;  // the other routers have given it its grace period
+    }
     routing::Registration again{.agent = agent.registration.agent, .endpoint = {}, .name = {}};
     if (now != nullptr && !now->config.capabilities.empty()) {
         again.offers = rib.offers_of(agent.offers);
@@ -232,6 +240,11 @@ Tenants::Checked Tenants::admit(const ControlRequest& request,
     Tenant& tenant = tenants_[known->second];
     if (!request.has_right_token) {
         return unauthorised(RefusalCause::wrong_token, "the token is wrong");
+    }
+    if (revoked_.contains(id)) {
+        return unauthorised(RefusalCause::removed_secret,
+                            "the other routers have removed that secret (id " + hex_text(id) +
+                                "): give the client the new one");
     }
     ++std::ranges::find(tenant.secrets, id, &Secret::id)->tokens;
     if (auto allowed = check_rules(tenant, wanted, port.name, rib); !allowed) {

@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "controlplane/config/config.h"
@@ -77,6 +78,11 @@ class Tenants {
     // Remembers a secret that was valid once, unless a tenant has it.
     void note_removed(std::uint64_t secret);
 
+    // Secrets that are in the configuration, but that the other routers have removed.
+    void set_revoked(std::set<std::uint64_t> secrets) { revoked_ = std::move(secrets); }
+
+    [[nodiscard]] const std::set<std::uint64_t>& revoked() const noexcept { return revoked_; }
+
     // Whether a tenant has more than one secret.
     [[nodiscard]] bool is_rotating() const noexcept { return by_secret_.size() > tenants_.size(); }
 
@@ -110,6 +116,7 @@ class Tenants {
     std::set<std::string> reserved_others_;
     std::deque<std::uint64_t>
         removed_;  // ids of the secrets that were valid once, the latest first
+    std::set<std::uint64_t> revoked_;
 };
 
 }  // namespace posthaste::controlplane

@@ -79,6 +79,9 @@ Json object_of(const PeerReport& report) {
                    {"access", report.tenants.access},
                    {"settings", report.settings},
                    {"served", report.served}};
+    if (report.awaits_peers) {
+        object["awaits_peers"] = true;
+    }
     if (report.findings) {
         put_findings_and_advice(*report.findings, object);
         return object;
@@ -114,6 +117,48 @@ Json object_of(const NameAnswer& answer) {
     return object;
 }
 
+Json object_of(const SecretsQuestion& question) {
+    return {{"kind", "ask-secrets"}, {"round", question.round}, {"ids", question.ids}};
+}
+
+Json object_of(const SecretsAnswer& answer) {
+    Json rows = Json::array();
+    for (const SecretNote& note : answer.notes) {
+        rows.push_back(Json::array({note.id, std::to_underlying(note.state), note.age_ms}));
+    }
+    return {{"kind", "secrets"}, {"round", answer.round}, {"notes", std::move(rows)}};
+}
+
+bool is_list_of_numbers(const Json& list) {
+    return list.is_array() && std::ranges::all_of(list, &Json::is_number_unsigned);
+}
+
+std::optional<PeerMessage> secrets_question_in(Json& object) {
+    if (!object["round"].is_number_unsigned() || !is_list_of_numbers(object["ids"]) ||
+        object["ids"].size() > kSecretsPerMessage) {
+        return std::nullopt;
+    }
+    return SecretsQuestion{object["round"].get<std::uint64_t>(),
+                           object["ids"].get<std::vector<std::uint64_t>>()};
+}
+
+std::optional<PeerMessage> secrets_answer_in(Json& object) {
+    if (!object["round"].is_number_unsigned()) {
+        return std::nullopt;
+    }
+    SecretsAnswer answer{object["round"].get<std::uint64_t>(), {}};
+    for (const Json& row : object["notes"]) {
+        if (!is_list_of_numbers(row) || row.size() < 3 ||
+            row[1].get<std::uint64_t>() > std::to_underlying(SecretState::refused)) {
+            return std::nullopt;
+        }
+        answer.notes.push_back({row[0].get<std::uint64_t>(),
+                                static_cast<SecretState>(row[1].get<std::uint8_t>()),
+                                row[2].get<std::uint64_t>()});
+    }
+    return answer;
+}
+
 std::string text_at(Json& object, const char* key) {
     return object[key].is_string() ? object[key].get<std::string>() : std::string();
 }
@@ -135,8 +180,7 @@ std::optional<PeerMessage> report_of(Json& object) {
     const auto is_number = [](const Json& value) { return value.is_number_unsigned(); };
     if (!is_number(object["asked_ms"]) || !is_number(object["tenants"]) ||
         !is_number(object["secrets"]) || !is_number(object["access"]) ||
-        !is_number(object["settings"]) || !object["served"].is_array() ||
-        !std::ranges::all_of(object["served"], is_number)) {
+        !is_number(object["settings"]) || !is_list_of_numbers(object["served"])) {
         return std::nullopt;
     }
     PeerReport report;
@@ -146,6 +190,7 @@ std::optional<PeerMessage> report_of(Json& object) {
     object["access"].get_to(report.tenants.access);
     object["settings"].get_to(report.settings);
     object["served"].get_to(report.served);
+    report.awaits_peers = object["awaits_peers"] == true;
     for (const Json& text : object["polled"]) {
         if (const auto master =
                 routing::IpAddress::from_text(text.is_string() ? text.get<std::string>() : "")) {
@@ -199,6 +244,12 @@ std::optional<PeerMessage> decode_peer_message(std::string_view text) {
     }
     if (kind == "report") {
         return report_of(object);
+    }
+    if (kind == "ask-secrets") {
+        return secrets_question_in(object);
+    }
+    if (kind == "secrets") {
+        return secrets_answer_in(object);
     }
     const auto agent = routing::AgentId::from_text(text_at(object, "agent"));
     if (kind == "ask-name" && agent) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "controlplane/cluster/member_health.h"
+#include "controlplane/peers/secret_history.h"
 #include "controlplane/peers/settings_digest.h"
 #include "controlplane/peers/tenant_digest.h"
 #include "routing/base/address.h"
@@ -21,6 +22,7 @@ namespace posthaste::controlplane {
 inline constexpr char kPeerTopic = 'P';
 // Leaves room in a datagram of 1400 bytes for the sender's name, the label and encryption.
 inline constexpr std::size_t kPeerMessageBytesMax = 900;
+inline constexpr std::size_t kSecretsPerMessage = 16;
 
 struct ReportQuestion {
     std::uint64_t asked_ms = 0;  // by the clock of the router that asks
@@ -36,6 +38,7 @@ struct PeerReport {
     std::optional<RouterFindings> findings{};
     std::vector<routing::IpAddress> polled{};  // VRRP masters, as far as they fit
     std::uint64_t settings = 0;                // their checksum
+    bool awaits_peers = false;                 // see SecretCheck::is_waiting()
 };
 
 // It precedes a report if the question has assumed other settings.
@@ -52,8 +55,23 @@ struct NameAnswer {
     std::string name;  // empty: it has none, or is not there
 };
 
-using PeerMessage =
-    std::variant<ReportQuestion, PeerReport, NameQuestion, NameAnswer, SettingsAnswer>;
+struct SecretsQuestion {
+    std::uint64_t round = 0;
+    std::vector<std::uint64_t> ids;  // at most kSecretsPerMessage
+};
+
+struct SecretsAnswer {
+    std::uint64_t round = 0;        // of the question
+    std::vector<SecretNote> notes;  // in its order
+};
+
+using PeerMessage = std::variant<ReportQuestion,
+                                 PeerReport,
+                                 NameQuestion,
+                                 NameAnswer,
+                                 SettingsAnswer,
+                                 SecretsQuestion,
+                                 SecretsAnswer>;
 
 // Leaves out the findings that do not fit. Those that fail `cluster check` come first, and advice
 // comes last. One item of advice always fits, because --strict depends on it.

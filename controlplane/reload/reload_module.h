@@ -53,6 +53,9 @@ class ReloadModule final : public Module {
     // The same, if nobody waits for the answer. The log has it.
     void reload() { reload_.begin(parts_.config.path); }
 
+    // Whether the last reload was refused.
+    [[nodiscard]] bool has_failed() const { return reload_.refusal().has_value(); }
+
     // {path, text: the running configuration as ini, with every key}
     [[nodiscard]] Reply show_config();
 

@@ -12,6 +12,7 @@
 #include <expected>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -63,6 +64,11 @@ class Store {
 
     // See StoreOptions::keeps_node.
     [[nodiscard]] const std::string& node() const noexcept { return thread_->node(); }
+
+    // The text of the file's StoredSecretHistory. nullopt: the file could not be read yet.
+    [[nodiscard]] std::optional<std::string> secret_history() const {
+        return thread_->secret_history();
+    }
 
     // Whether put() would accept a change.
     [[nodiscard]] bool has_room() const { return thread_->has_room(); }

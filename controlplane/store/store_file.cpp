@@ -122,8 +122,10 @@ bool run_once(Statement& statement) {
 }
 
 const AgentId& id_of_change(const StoreChange& change) {
+    static constexpr AgentId kNone{};
     const auto* const agent = std::get_if<StoredAgent>(&change);
-    return agent != nullptr ? agent->agent : std::get<AgentId>(change);
+    const auto* const removed = std::get_if<AgentId>(&change);
+    return agent != nullptr ? agent->agent : removed != nullptr ? *removed : kNone;
 }
 
 // In the order of the ids, each page of the file is fetched and written once.
@@ -437,7 +439,31 @@ bool StoreFile::remove(const AgentId& agent) {
            remove_owner(agent) && remove_secret(agent);
 }
 
+std::string StoreFile::secret_history() {
+    return ask(handles_->database.get(), "SELECT text FROM secret_history").value_or("");
+}
+
+// Only a cluster member with tenants has this table. Earlier releases ignore it.
+bool StoreFile::put(const StoredSecretHistory& history) {
+    sqlite3* const database = handles_->database.get();
+    Statement create;
+    Statement row;
+    if (create.prepare(database,
+                       "CREATE TABLE IF NOT EXISTS secret_history(text TEXT NOT NULL) STRICT") !=
+            SQLITE_OK ||
+        !run_once(create) ||
+        row.prepare(database, "INSERT OR REPLACE INTO secret_history(rowid, text) VALUES(1,?)") !=
+            SQLITE_OK) {
+        return false;
+    }
+    row.bind(1, std::string_view(history.text));
+    return run_once(row);
+}
+
 bool StoreFile::apply(const StoreChange& change) {
+    if (const auto* const history = std::get_if<StoredSecretHistory>(&change)) {
+        return put(*history);
+    }
     if (const auto* const agent = std::get_if<StoredAgent>(&change)) {
         return put(*agent);
     }

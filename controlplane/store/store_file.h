@@ -44,6 +44,8 @@ class StoreFile {
 
     // The names under which routers of the cluster have run with this file, the most used first.
     [[nodiscard]] std::vector<std::string> nodes_of(std::string_view cluster);
+    // See StoredSecretHistory. Empty: there is none.
+    [[nodiscard]] std::string secret_history();
     // Whether the router has claimed any of the stored agents in a cluster.
     [[nodiscard]] bool has_claimed_agents();
     // The generation counter of this router's latest run, from this file; 0: there was none.
@@ -88,6 +90,7 @@ class StoreFile {
     void plan_checkpoints();
     [[nodiscard]] bool apply(const StoreChange& change);
     [[nodiscard]] bool put(const StoredAgent& agent);
+    [[nodiscard]] bool put(const StoredSecretHistory& history);
     [[nodiscard]] bool remove(const routing::AgentId& agent);
     [[nodiscard]] bool put_owner(const StoredAgent& agent);
     [[nodiscard]] bool remove_owner(const routing::AgentId& agent);

@@ -3,8 +3,11 @@
 
 #include <algorithm>
 #include <array>
+#include <cstring>
 #include <filesystem>
+#include <fstream>
 #include <functional>
+#include <iterator>
 #include <system_error>
 #include <utility>
 
@@ -12,6 +15,7 @@
 #include "controlplane/config/port_addresses.h"
 #include "controlplane/core/module_interface.h"
 #include "controlplane/core/tables.h"
+#include "controlplane/files/write.h"
 #include "controlplane/process/log.h"
 #include "controlplane/store/kept_sessions.h"
 #include "controlplane/store/settled_answer.h"
@@ -48,6 +52,10 @@ std::vector<SavedPort> saved_ports(const StoreModule::Parts& parts) {
 // The file of save().
 std::string sessions_path(const Config& config) {
     return config.system.run_dir + "/" + config.system.name + ".agents";
+}
+
+std::string secret_history_path(const Config& config) {
+    return config.system.run_dir + "/" + config.system.name + ".secret-ids";
 }
 
 constexpr FindingKind kStoreFails{"store_fails",
@@ -133,6 +141,7 @@ std::expected<void, std::string> StoreModule::open_file() {
     } else if (adoption_) {
         // The file cannot be read now, or it is not the one that the other process had.
         forget_sessions(parts_.rib);
+        has_adopted_ = false;
     }
     adoption_.reset();
     return {};
@@ -221,7 +230,28 @@ void StoreModule::report(Json& snapshot) {
     }
 }
 
+std::optional<std::string> StoreModule::secret_history() {
+    if (store_ == nullptr) {
+        std::ifstream file(secret_history_path(parts_.config));
+        return secret_history_.assign(std::istreambuf_iterator<char>(file), {});
+    }
+    return store_->secret_history().transform(
+        [this](const std::string& text) { return secret_history_ = text; });
+}
+
+void StoreModule::keep_secret_history(std::string text) {
+    is_history_unsaved_ = is_history_unsaved_ || text != secret_history_;
+    secret_history_ = std::move(text);
+}
+
 void StoreModule::save() {
+    if (parts_.config.store.path.empty() && std::exchange(is_history_unsaved_, false)) {
+        if (const auto kept = replace_file(secret_history_path(parts_.config), secret_history_);
+            !kept) {
+            log_warning("the next run will not know the removed secrets: cannot write " +
+                        kept.error().path + ": " + std::strerror(kept.error().error));
+        }
+    }
     if (!parts_.config.store.path.empty() || handed_over_) {
         return;  // the store or the new process has them
     }
@@ -310,6 +340,9 @@ bool StoreModule::serve_store(std::uint64_t now_ms) {
     if (saved_ == nullptr) {
         take_changes();
         return false;
+    }
+    if (is_history_unsaved_ && store_->put(StoredSecretHistory{secret_history_}) != 0) {
+        is_history_unsaved_ = false;
     }
     saved_->load_late(now_ms);
     saved_->write_deferred(now_ms);

@@ -72,7 +72,13 @@ class StoreModule final : public Module {
 
     // --- replacement of the process: the new one ---
     // The Rib has the sessions of the process before. Call it before open_file().
-    void adopt(Adoption adoption) { adoption_ = std::move(adoption); }
+    void adopt(Adoption adoption) {
+        adoption_ = std::move(adoption);
+        has_adopted_ = true;
+    }
+
+    // Whether the agents are those of a process that has just served them.
+    [[nodiscard]] bool has_adopted() const noexcept { return has_adopted_; }
 
     // By port.
     [[nodiscard]] std::span<const SavedPort> ports() const noexcept { return ports_; }
@@ -159,6 +165,11 @@ class StoreModule final : public Module {
     // Returns the answer after the store has written the agent's current state.
     [[nodiscard]] Reply answer_when_stored(const routing::AgentId& agent, Json answer);
 
+    // The StoredSecretHistory of the last run; without a [store], that of save(). nullopt: the
+    // store could not be read yet. Call it at the start, and again only after nullopt.
+    [[nodiscard]] std::optional<std::string> secret_history();
+    void keep_secret_history(std::string text);
+
     // Begins a copy of the file. Null: there is no store.
     [[nodiscard]] std::expected<std::shared_ptr<StoreCopy>, OperationError> begin_copy();
 
@@ -180,6 +191,9 @@ class StoreModule final : public Module {
     std::vector<SavedPort> ports_;
     SavedAgents::Observer observer_ = [](const routing::AgentId&) {};
     std::optional<Adoption> adoption_;  // until the start
+    std::string secret_history_;
+    bool is_history_unsaved_ = false;
+    bool has_adopted_ = false;
     bool handed_over_ = false;
     bool hangs_ = false;
     std::unique_ptr<Store> store_;  // null like saved_ if no [store] is configured

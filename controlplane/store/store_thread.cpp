@@ -181,6 +181,11 @@ std::string StoreThread::failure() const {
     return failure_.empty() && hangs() ? silence() : failure_;
 }
 
+std::optional<std::string> StoreThread::secret_history() const {
+    const Lock lock(mutex_);
+    return secret_history_;
+}
+
 std::string StoreThread::silence() const {
     return "store " + options_.path + ": the disk is not responding";
 }
@@ -265,7 +270,11 @@ void StoreThread::open(Lock& lock) {
             access_ = Access::none;
         }
     }
+    auto history = file_ == nullptr ? std::nullopt : std::optional(file_->secret_history());
     lock.lock();
+    if (history) {
+        secret_history_ = std::move(history);
+    }
     if (!error.text.empty()) {
         note(error.text);
         if (!error.disk) {

@@ -44,8 +44,16 @@ struct StoredAgent {
     friend bool operator==(const StoredAgent&, const StoredAgent&) = default;
 };
 
-// Writes the row of an agent, or deletes it by its id.
-using StoreChange = std::variant<StoredAgent, routing::AgentId>;
+// The ids of the secrets that the router has and has removed; peers/secret_history.h has the
+// format.
+struct StoredSecretHistory {
+    std::string text;
+
+    friend bool operator==(const StoredSecretHistory&, const StoredSecretHistory&) = default;
+};
+
+// Writes the row of an agent, deletes it by its id, or replaces the history.
+using StoreChange = std::variant<StoredAgent, routing::AgentId, StoredSecretHistory>;
 
 // Encodes offers for one column. Each has its kind (1 byte), priority, weight and length of the
 // text (2 bytes each, big-endian), and the text.
