@@ -43,7 +43,7 @@ typedef enum ph_error {
     PH_UNAUTHORISED = 7, /* a content policy dropped this message; others are unaffected */
     PH_RATE_LIMITED = 8, /* rate-limited until the timeout; no application received it */
     PH_TOO_LARGE = 11,
-    PH_CONFLICT = 14,   /* another process claims this id; the agent stays registered */
+    PH_CONFLICT = 14,   /* another process claims this id, or the router has one at this port */
     PH_FORBIDDEN = 16,  /* the receiver's tenant does not accept this agent's tenant */
     PH_NO_ANSWER = 100, /* no response before the timeout; the message may have arrived */
     PH_FAILED = 101,    /* the other agent replied with an error; the reply has its text */
@@ -191,12 +191,13 @@ typedef struct ph_identity {
     /* Callback for diagnostics. It gets the cause of PH_IDENTITY, the router's reason when it
      * refuses or ends the registration, why there is no connection to a gate (PH_GATE_REFUSED, or
      * PH_NO_ANSWER if that may pass), how many messages ph_end() has not delivered, that ph_leave()
-     * has left requests unserved, that queued requests keep missing their deadlines or that a
-     * closed agent stays registered at a busy router (PH_FAILED), and PH_CONFLICT at most once a
-     * second. Any thread may call it. It must return soon, and must not use the agent. A ph_agent
-     * makes one call at a time, with no library lock held. ph_open_as(), ph_end(), ph_finish(),
-     * ph_close() and a refused change of offers wait for pending calls. The reason for a final
-     * state arrives before the state. Beyond 64 pending calls, the oldest are dropped. */
+     * has left requests unserved, that queued requests keep missing their deadlines, that the agent
+     * waits for its UDP port or that a closed agent stays registered at a busy router (PH_FAILED),
+     * and PH_CONFLICT at most once a second. Any thread may call it. It must return soon, and must
+     * not use the agent. A ph_agent makes one call at a time, with no library lock held.
+     * ph_open_as(), ph_end(), ph_finish(), ph_close() and a refused change of offers wait for
+     * pending calls. The reason for a final state arrives before the state. Beyond 64 pending
+     * calls, the oldest are dropped. */
     void (*notify)(void* context, ph_error what, const char* text);
     void* context;
 } ph_identity;
@@ -256,8 +257,8 @@ typedef struct ph_agent ph_agent;
  * commas; the first that responds is used. All addresses of each name are tried, IPv4 and IPv6, and
  * names are resolved again when the router is lost. `options` may be NULL. NULL: failed; errno is
  * ETIMEDOUT if all routers were silent or busy for 10 s (longer with more than 8 addresses), EACCES
- * if they refused, EADDRINUSE if the id is in use, EINVAL if no router has an address or an option
- * is invalid.
+ * if they refused, EADDRINUSE if the id or the only UDP port is in use, EINVAL if no router has an
+ * address or an option is invalid.
  *
  * An item may also be a gate: wss://HOST:PORT/PATH#ca=FILE&cert=FILE&key=FILE, where only the host
  * is needed. `ca` holds the CA certificates that verify the gate; the default is SSL_CERT_FILE, or
@@ -558,6 +559,20 @@ bool ph_core_input(ph_core* core, const void* datagram, size_t bytes, uint64_t n
  * request's deadline is correct. */
 bool ph_core_input_late(
     ph_core* core, const void* datagram, size_t bytes, uint64_t came_at, uint64_t now);
+/* Like ph_core_input_late(), for applications with several routers or sockets. `source` is any
+ * number that identifies the pair of local port and router, and is not reused for another pair; the
+ * functions above pass 0. The core accepts messages to capabilities only from a source that has
+ * acknowledged its registration, since others may be for the port's previous owner. */
+bool ph_core_input_from(ph_core* core,
+                        const void* datagram,
+                        size_t bytes,
+                        uint64_t source,
+                        uint64_t came_at,
+                        uint64_t now);
+/* Counts how often a router has refused the local UDP port because it has another agent there. When
+ * the number changes, replace the socket for ph_core_router() before sending the core's output.
+ * Otherwise the agent waits until the other registration ends. Cores cannot share a socket. */
+unsigned ph_core_socket(const ph_core* core);
 /* Runs the timers that are due, and returns the time of the next one. Call it at that time, and
  * after each use of the other ph_core functions. */
 uint64_t ph_core_due(ph_core* core, uint64_t now);

@@ -1,17 +1,20 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""The id and the key of an agent."""
+"""The id, the key and the secret of an agent."""
 from __future__ import annotations
 
 import ctypes
 import logging
 import os
+import re
 import uuid
+from collections.abc import Callable
 from typing import NamedTuple
 
 from . import crypto, native
 from .errors import IdentityError
 
 FilePath = str | os.PathLike[str]
+SecretOption = str | bytes | Callable[[], str | bytes]
 log = logging.getLogger("posthaste")
 
 
@@ -22,6 +25,36 @@ class Identity(NamedTuple):
 
     def __repr__(self) -> str:
         return f"<Identity {self.id}>"
+
+
+class Secret:
+    """A tenant's secret that the application has given as a value or as a function."""
+
+    def __init__(self, given: SecretOption) -> None:
+        """Raises IdentityError or TypeError."""
+        self.function = given if callable(given) else None
+        self.value = b"" if callable(given) else checked_secret(given)
+
+    def renew(self) -> bytes:
+        """Raises IdentityError, and then keeps the previous value."""
+        if self.function is not None:
+            try:
+                self.value = checked_secret(self.function())
+            except IdentityError:
+                raise
+            except Exception as error:  # its text may contain the secret
+                raise IdentityError(
+                    f"the secret function has failed with {type(error).__name__}") from error
+        return self.value
+
+
+def checked_secret(secret: str | bytes) -> bytes:
+    if not isinstance(secret, (str, bytes, bytearray, memoryview)):
+        raise TypeError(f"a secret is str or bytes, not {type(secret).__name__}")
+    value = secret.encode(errors="surrogatepass") if isinstance(secret, str) else bytes(secret)
+    if not re.fullmatch(rb"[!-~]{32,256}", value):
+        raise IdentityError("a secret has 32 to 256 printable ASCII characters without spaces")
+    return value
 
 
 def file_name(path: FilePath | None) -> bytes | None:

@@ -34,6 +34,9 @@ static int await_registration(ph_agent* agent) {
     if (waited == PH_INTERRUPTED) {
         return EINTR;
     }
+    if (state == PH_NEW && refusal == PH_CONFLICT) {
+        return EADDRINUSE;
+    }
     if (state == PH_NEW) {
         return refusal == PH_OK || is_for_a_while(refusal) || full != PH_OK ? ETIMEDOUT : EACCES;
     }

@@ -28,6 +28,10 @@ struct binding_settings {
     uint32_t lease_ms;
     uint16_t port, mtu;
     bool wakes_for_messages;
+    /* Each registration raises a RECORD_NOTICE with the error PH_PENDING. The application then
+     * passes its current secret to ph_binding_set_secret(). */
+    bool renews_secret;
+    const char* secret; /* the secret itself, in place of the file; may be NULL */
 };
 
 enum { BINDING_TEXT_BYTES = 1024 };
@@ -41,6 +45,8 @@ struct binding {
     struct stored_list taken;
     unsigned taken_account;
     uint32_t long_count;
+    char secret[PH_SECRET_MAX + 1];
+    uint64_t asks_secret_at; /* earliest time to ask for the secret again; may be NEVER */
 };
 
 enum binding_verb {
@@ -226,6 +232,8 @@ void ph_binding_open(const struct binding_settings* settings,
                      char text[BINDING_TEXT_BYTES]);
 /* Deletes the binding. Returns a stub that refuses all calls, for finalizers that run later. */
 struct binding* ph_binding_delete(struct binding* binding);
+/* Replaces binding_settings.secret. If it has changed, the agent registers again. */
+void ph_binding_set_secret(struct binding* binding, const char* secret);
 int ph_binding_descriptor(struct binding* binding);
 int ph_binding_wait(struct binding* binding, double seconds);
 int ph_binding_watch_unattended(int watches);

@@ -49,6 +49,44 @@ static void queue_notice(void* context, ph_error what, const char* text) {
                            .message = message_of_text("", text, has_reason ? strlen(text) : 0)});
 }
 
+/* The core may run on the background thread, which must not call into the application. The
+ * application is therefore asked by an event, and the last known secret is used meanwhile. */
+static size_t give_secret(void* context, char secret[PH_SECRET_MAX]) {
+    struct binding* const binding = context;
+    ph_core* const core = binding->connection.core;
+    if (core != NULL && core->now >= binding->asks_secret_at &&
+        core_event(core,
+                   &(ph_event){.kind = EVENT_NOTICE,
+                               .error = PH_PENDING,
+                               .message = message_of_text("", "", 0)})) {
+        binding->asks_secret_at = NEVER;
+    }
+    const size_t bytes = strlen(binding->secret);
+    memcpy(secret, binding->secret, bytes);
+    return bytes;
+}
+
+void ph_binding_set_secret(struct binding* binding, const char* secret) {
+    /* Ends the cycle of registrations that an ever-changing secret would cause. */
+    static const uint64_t kPauseAfterChange = 250 * MS;
+    struct connection* const connection = &binding->connection;
+    if (connection->transport.forked) {
+        return;
+    }
+    pthread_mutex_lock(&connection->lock);
+    ph_core* const core = connection->core;
+    const bool has_changed = strcmp(secret, binding->secret) != 0;
+    const uint64_t now = core->now = now_us();
+    binding->asks_secret_at = has_changed ? now + kPauseAfterChange : 0;
+    snprintf(binding->secret, sizeof binding->secret, "%s", secret);
+    if (has_changed && !connection->closed && core->registration.state < PH_REFUSED &&
+        core->registration.leave_by == 0) {
+        registration_start(core, now);
+        connection_flush(connection, now);
+    }
+    pthread_mutex_unlock(&connection->lock);
+}
+
 void ph_binding_open(const struct binding_settings* settings,
                      struct binding** made,
                      char text[BINDING_TEXT_BYTES]) {
@@ -63,11 +101,21 @@ void ph_binding_open(const struct binding_settings* settings,
                                 .mtu = settings->mtu};
     const ph_identity identity = {NULL, settings->secret_file, queue_notice, binding};
     binding->failure = text;
+    binding->asks_secret_at = settings->renews_secret ? 0 : NEVER;
+    if (settings->secret != NULL) {
+        snprintf(binding->secret, sizeof binding->secret, "%s", settings->secret);
+    }
     errno = 0;
-    ph_core* const core = core_open(&options, &identity, settings->key, 1, now_us());
+    ph_core* const core = core_open(&options,
+                                    &identity,
+                                    settings->key,
+                                    settings->secret != NULL ? give_secret : NULL,
+                                    1,
+                                    now_us());
     binding->failure = NULL;
     if (core == NULL) {
         const int error = errno == ENOMEM ? ENOMEM : EINVAL; /* only allocation sets errno */
+        wipe(binding->secret, sizeof binding->secret);
         free(binding);
         errno = error;
         return;
@@ -104,6 +152,7 @@ struct binding* ph_binding_delete(struct binding* binding) {
         ph_free(message);
     }
     process_buffers_release();
+    wipe(binding->secret, sizeof binding->secret);
     free(binding);
     return &deleted;
 }

@@ -54,6 +54,9 @@ enum { ATTEMPT_SHIFT = 12, ATTEMPT_MAX = 7, ATTEMPT_BITS = ATTEMPT_MAX << ATTEMP
  * in one datagram. ACCEPTS_PADDING: the router may pad datagrams beyond the usual limit. */
 enum { OFFERS_SHARING = 512, ACCEPTS_PADDING = 2048 };
 
+/* Flag of a register: the router must refuse it if another agent has the sender's UDP port. */
+enum { NEW_SOCKET = 32768 };
+
 /* The flags that every ACK frame has. PACKED and ACCEPTS_TRACED_BATCHES announce that its sender
  * accepts batches for its capabilities, and batches with a trace context. Clients of release 1.5.0
  * send such batches only after these flags. */

@@ -75,14 +75,18 @@ bool credentials_open(const ph_identity* identity, ph_id* id, ph_key* key, bool*
 /* --- the host of a core --- */
 
 struct credentials {
-    ph_identity identity; /* only `notify` and `context` are set; the file paths are NULL */
-    void* crypto;         /* context for the ph_crypto functions; NULL without a key */
-    bool has_secret;      /* a secret has been read at least once */
-    char secret_file[];   /* absolute path, since the working directory may change */
+    ph_identity identity;  /* only `notify` and `context` are set; the file paths are NULL */
+    void* crypto;          /* context for the ph_crypto functions; NULL without a key */
+    secret_source* secret; /* replaces the file; may be NULL */
+    bool has_secret;       /* a secret has been read at least once */
+    char secret_file[];    /* absolute path, since the working directory may change */
 };
 
 static size_t read_secret(void* context, char secret[PH_SECRET_MAX]) {
     struct credentials* const credentials = context;
+    if (credentials->secret != NULL) {
+        return credentials->secret(credentials->identity.context, secret);
+    }
     char cause[CAUSE_MAX], text[2 * CAUSE_MAX];
     const size_t bytes = secret_file_read(credentials->secret_file, secret, cause);
     if (bytes == 0) { /* perhaps temporary: the file may be in the middle of a replacement */
@@ -132,6 +136,7 @@ static struct credentials* credentials_new(const ph_identity* identity, bool has
 ph_core* core_open(const ph_options* options,
                    const ph_identity* identity,
                    const ph_key* key,
+                   secret_source* secret,
                    unsigned routers,
                    uint64_t now) {
     ph_options resolved = options != NULL ? *options : (ph_options){0};
@@ -142,12 +147,13 @@ ph_core* core_open(const ph_options* options,
                                     : credentials_open(identity, &resolved.id, &opened, &has_key);
     ph_host host = {.crypto = *libcrypto_table(),
                     .key = key == NULL && has_key ? &opened : key,
-                    .secret = identity->secret_file != NULL ? read_secret : NULL,
+                    .secret = identity->secret_file != NULL || secret != NULL ? read_secret : NULL,
                     .notify = identity->notify != NULL ? pass_notice : NULL,
                     .release = credentials_delete};
     struct credentials* const credentials = usable ? credentials_new(identity, has_key) : NULL;
     ph_core* core = NULL;
     if (credentials != NULL) {
+        credentials->secret = secret;
         host.context = credentials;
         host.crypto.context = credentials->crypto;
         core = ph_core_new_with(&resolved, &host, routers, now);
@@ -157,12 +163,12 @@ ph_core* core_open(const ph_options* options,
 }
 
 ph_core* ph_core_new(const ph_options* options, unsigned routers, uint64_t now) {
-    return core_open(options, NULL, NULL, routers, now);
+    return core_open(options, NULL, NULL, NULL, routers, now);
 }
 
 ph_core* ph_core_new_as(const ph_options* options,
                         const ph_identity* identity,
                         unsigned routers,
                         uint64_t now) {
-    return core_open(options, identity, NULL, routers, now);
+    return core_open(options, identity, NULL, NULL, routers, now);
 }

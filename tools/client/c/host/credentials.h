@@ -9,10 +9,13 @@
  * without that file. `*has_key` becomes false if libcrypto is missing and no file is named. On
  * failure, passes the cause to identity->notify and returns false. */
 bool credentials_open(const ph_identity* identity, ph_id* id, ph_key* key, bool* has_key);
-/* Like ph_core_new_as(), but uses `key` instead of the identity's key file, unless `key` is
- * NULL. */
+/* As ph_host.secret. Its context is that of the ph_identity. */
+typedef size_t secret_source(void* context, char secret[PH_SECRET_MAX]);
+/* Like ph_core_new_as(), but uses `key` and `secret` instead of the identity's files, unless they
+ * are NULL. */
 ph_core* core_open(const ph_options* options,
                    const ph_identity* identity,
                    const ph_key* key,
+                   secret_source* secret,
                    unsigned routers,
                    uint64_t now);

@@ -304,7 +304,7 @@ bool transport_open_with_core(struct transport* transport,
                               const ph_key* key,
                               bool with_poller) {
     /* The core starts with one router; the real count is set once the names are resolved. */
-    ph_core* const core = core_open(options, identity, key, 1, now_us());
+    ph_core* const core = core_open(options, identity, key, NULL, 1, now_us());
     if (core == NULL) {
         errno = EINVAL;
         return false;

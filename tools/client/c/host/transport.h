@@ -18,6 +18,7 @@ struct channel {
     int family;
     struct router_address router; /* may no longer be in the router list */
     bool has_registered;          /* the agent has registered from this socket's current port */
+    unsigned port_changes;        /* channel 0 counts them for a shared socket */
 };
 
 /* A transport with a poller has two connected UDP sockets; connecting saves the kernel a route
@@ -37,9 +38,10 @@ struct transport {
     struct lookup_user* lookups; /* one per router name; NULL if no name needs DNS */
     int lookup_error;            /* getaddrinfo() error of the last name that failed to resolve */
     struct channel channel[2];
-    unsigned joined;       /* index of the channel that carries messages */
-    bool moving;           /* changing routers: the other channel carries the register frames */
-    unsigned moves, joins; /* last seen values of registration.moves and registration.joins */
+    unsigned joined;         /* index of the channel that carries messages */
+    bool moving;             /* changing routers: the other channel carries the register frames */
+    unsigned moves, joins;   /* last seen values of registration.moves and registration.joins */
+    unsigned socket_changes; /* last seen value of ph_core_socket() */
     /* For an unconnected socket only: number of router changes since the agent last registered or
      * changed its source port. Trying another router while still registered
      * (registration.is_checking) does not count. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Points a transport's sockets at the chosen routers, changes their source ports, and finds this
  * host's MTU towards the router. */
+#include <errno.h>
 #include <unistd.h>
 
 #include "host/addresses.h"
@@ -35,6 +36,18 @@ static void hold_port(struct transport* transport, const struct socket_address* 
     }
 }
 
+/* Discards the datagrams that arrived at the old port. They may be for its previous owner, and
+ * would seem to come from the new port. */
+static void discard_input(int fd) {
+    enum { DATAGRAMS_MAX = 1 << 16 }; /* more than the socket's buffer holds */
+
+    for (unsigned i = 0; i < DATAGRAMS_MAX; ++i) {
+        if (recv(fd, &(char){0}, 1, MSG_DONTWAIT) < 0 && errno == EAGAIN) {
+            break;
+        }
+    }
+}
+
 /* Switches to a new source port, because NAT and load balancers pin a flow to its router, even a
  * dead one. Disconnecting a socket makes Linux release its ephemeral port (__udp_disconnect()), and
  * bind a new port on the next use. */
@@ -44,7 +57,9 @@ static void change_port(struct transport* transport, struct channel* channel, ui
     const bool holds =
         channel->has_registered && getsockname(channel->fd, &own.any, &own.bytes) == 0;
     connect(channel->fd, &nowhere, sizeof nowhere);
+    discard_input(channel->fd);
     channel->has_registered = false;
+    ++transport->channel[transport->connected ? channel - transport->channel : 0].port_changes;
     if (holds) {
         hold_port(transport, &own, now);
     }
@@ -88,19 +103,28 @@ static void take_join(struct transport* transport) {
 
 /* Points a channel at the router that the core has chosen. A connected socket gets a new source
  * port each time. The single unconnected socket also carries the agent's messages, so it gets a new
- * port only after every router has been tried. */
+ * port only after every router has been tried, or if a router has another agent at its port. */
 static void take_move(struct transport* transport, uint64_t now) {
     const struct registration* const r = &transport->core->registration;
     const unsigned index = transport->joined ^ transport->moving;
     transport->channel[index].router = *router_list_address(&transport->routers, r->router);
     transport->mtu_is_stale |= !transport->moving;
+    const bool is_port_refused = transport->socket_changes != ph_core_socket(transport->core);
+    transport->socket_changes = ph_core_socket(transport->core);
     if (transport->connected) {
         change_port(transport, &transport->channel[index], now);
         connect_channel(transport, index);
-    } else if (transport->channel[0].fd >= 0 && r->moves != 0 && !r->is_checking &&
-               !slow_link_needs_port(r, now) && ++transport->moves_on_port >= r->routers) {
+    } else if (transport->channel[0].fd >= 0 &&
+               (is_port_refused ||
+                (r->moves != 0 && !r->is_checking && !slow_link_needs_port(r, now) &&
+                 ++transport->moves_on_port >= r->routers))) {
         change_port(transport, &transport->channel[transport->joined], now);
         transport->moves_on_port = 0;
+        if (is_port_refused) { /* the next send, which would bind it, may be after a pause */
+            const struct socket_address any =
+                socket_address_of(&(struct router_address){{0}}, transport->channel[0].family);
+            (void)!bind(transport->channel[0].fd, &any.any, any.bytes);
+        }
     }
 }
 

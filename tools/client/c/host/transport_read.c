@@ -139,10 +139,31 @@ static bool is_router(const struct transport* transport, const struct socket_add
     return found;
 }
 
+/* A number for the channel's current local port. It is never 0: that is the source of frames from
+ * gates, which check their own UDP ports. */
+static uint64_t port_number(const struct transport* transport, unsigned index) {
+    const unsigned socket = transport->connected ? index : 0;
+    return (uint64_t)transport->channel[socket].port_changes * 2 + socket + 1;
+}
+
+/* The `source` for ph_core_input_from(). `sender` is NULL for a connected socket. */
+static uint64_t source_of(uint64_t port, const struct socket_address* sender) {
+    if (sender == NULL) {
+        return port;
+    }
+    const struct router_address router = router_address_of(sender);
+    uint64_t hash = hash_add(0, port);
+    for (size_t at = 0; at < sizeof router.bytes; at += sizeof hash) {
+        hash = hash_add(hash, read64(router.bytes + at));
+    }
+    return hash;
+}
+
 /* Passes the frames of a datagram or GSO batch to the core. Returns the frames' total length in
  * bytes, without padding. */
 static size_t give_to_core(struct transport* transport,
                            struct datagrams all,
+                           uint64_t source,
                            uint64_t came_at,
                            uint64_t now) {
     const uint8_t* frame;
@@ -154,7 +175,8 @@ static size_t give_to_core(struct transport* transport,
     size_t frame_bytes = 0;
     do {
         const size_t bytes = next_frame(&all, &frame);
-        transport->malformed += !ph_core_input_late(transport->core, frame, bytes, came_at, now);
+        transport->malformed +=
+            !ph_core_input_from(transport->core, frame, bytes, source, came_at, now);
         ++transport->datagrams;
         frame_bytes += bytes;
     } while (has_frames(&all));
@@ -171,14 +193,17 @@ static void take_rtt(struct transport* transport, uint64_t asked_at, uint64_t re
     }
 }
 
-static uint64_t read_socket(struct transport* transport, int fd, struct buffer* buffer) {
+static uint64_t read_socket(struct transport* transport, unsigned index, struct buffer* buffer) {
     ask_for_source(buffer, !transport->connected);
     const int slots = transport->long_gso_batches ? GSO_BATCH_SLOTS : SLOTS;
-    const int count = system_receive(fd, buffer->message, (unsigned)slots);
+    const int count =
+        system_receive(transport->channel[index].fd, buffer->message, (unsigned)slots);
     const uint64_t now = now_us();
     const uint64_t real_now = now > transport->empty_at + kBusyWait ? clock_us(CLOCK_REALTIME) : 0;
     const struct registration* const r = &transport->core->registration;
     size_t sum = 0;
+    /* Processing a frame may send output, and thereby change the port. */
+    const uint64_t port = port_number(transport, index);
     uint64_t longest_wait = 0;
     for (int i = 0; i < count; ++i) {
         struct system_message* const message = &buffer->message[i];
@@ -191,6 +216,7 @@ static uint64_t read_socket(struct transport* transport, int fd, struct buffer* 
             const size_t frame_bytes =
                 give_to_core(transport,
                              datagrams_of(buffer->bytes[i], message->bytes, notes.each),
+                             source_of(port, transport->connected ? NULL : &buffer->slot[i].source),
                              now - late,
                              now);
             transport->speed.padding += message->bytes - frame_bytes;
@@ -235,7 +261,7 @@ uint64_t transport_read_channel(struct transport* transport, unsigned index) {
         return now_us();
     }
     const bool reads_socket = transport->gates == NULL || read_gates(transport, buffer);
-    const uint64_t now = reads_socket ? read_socket(transport, fd, buffer) : now_us();
+    const uint64_t now = reads_socket ? read_socket(transport, index, buffer) : now_us();
     buffer_return(buffer);
     return now;
 }

@@ -37,6 +37,7 @@ export class Network {
   readonly #channels: ({ socket?: Socket | undefined } | undefined)[] = [];
   #formerPort: { socket: Socket; cancel: () => void } | undefined;
   #query: OpenOptions["query"];
+  #udpSockets = 0;
   #closed = false;
 
   /** `changed` is called when the core has got something. */
@@ -124,11 +125,11 @@ export class Network {
 
   #openUdp(endpoint: number): Socket | undefined {
     const [address = "", port] = this.#addresses[endpoint - this.#gates.length]?.split(" ") ?? [];
-    const { core } = this;
+    const { core } = this, number = ++this.#udpSockets;
     return this.#platform.udp?.open(address, Number(port), {
       opened: (bufferBytes) => core.exports.setBuffer(bufferBytes),
       datagram: (data) => {
-        core.exports.datagram(core.pass(data), data.length);
+        core.exports.datagram(number, core.pass(data), data.length);
         this.changed();
       },
     });

@@ -236,13 +236,14 @@ EXPORT(setBuffer) void network_set_buffer(size_t bytes) {
         (unsigned)max_u64(WINDOW_MIN, bytes / 4 * 3 / (all->datagram_bytes + DATAGRAM_OVERHEAD));
 }
 
-EXPORT(datagram) void network_datagram(const uint8_t* data, size_t bytes) {
+/* `socket` is a number from 1 that no other UDP socket of the agent has had. */
+EXPORT(datagram) void network_datagram(unsigned socket, const uint8_t* data, size_t bytes) {
     const uint64_t now = now_us();
     kConnection->has_read = true;
     for (struct datagrams all = datagrams_of(data, bytes, bytes); has_frames(&all);) {
         const uint8_t* frame;
         const size_t length = next_frame(&all, &frame);
-        ph_core_input(kConnection->core, frame, length, now);
+        ph_core_input_from(kConnection->core, frame, length, socket, now, now);
     }
 }
 
