@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <set>
 
+#include "controlplane/config/access_defaults.h"
 #include "controlplane/store/session_stream.h"
 #include "routing/access/access_rules.h"
 
@@ -44,6 +45,10 @@ void GateAdviceModule::report(Json& /*snapshot*/) {
 }
 
 void GateAdviceModule::advise(std::vector<Advice>& advice) const {
+    const auto is_default = [](const TenantConfig& each) { return each.name == kDefaultTenant; };
+    if (std::ranges::all_of(parts_.config.tenants, is_default)) {
+        return;
+    }
     std::set<std::pair<std::string, std::string>> fixes;  // with the name of their section
     std::set<std::uint64_t> tenants;
     for (const auto& [group, id] : samples_) {

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // GateAdviceModule: adds advice to `check` if agents behind a gate may offer any name. It scans the
 // agents in slices, so the advice of a large router lags behind. Control thread only.
+//
+// A router without tenants, or with only the tenant that it creates itself, separates no agents
+// from each other, and gets no advice.
 #pragma once
 
 #include <map>

@@ -63,7 +63,7 @@ Json check_answer(const HealthFindings& found, const Json& snapshot, bool is_str
 Outcome readiness_of(const HealthFindings& found) {
     for (const Finding& finding : found.all()) {
         if (finding.kind.fails == Fails::readiness) {
-            return refuse(code::failed, finding.text);
+            return refuse(finding.kind.code, finding.text);
         }
     }
     return Json();

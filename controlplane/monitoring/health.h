@@ -18,7 +18,7 @@ namespace posthaste::controlplane {
                                 const Json& snapshot,
                                 bool is_strict = false);
 
-// The answer of /readyz. An error has the text of the worst finding that fails readiness.
+// The answer of /readyz. An error has the code and text of the worst finding that fails readiness.
 [[nodiscard]] Outcome readiness_of(const HealthFindings& found);
 
 // For the metric: [{code, count: {SEVERITY: findings}}], with a row for each of `kinds`.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/monitoring/http_routes.h"
 
-#include "controlplane/config/endpoint_text.h"
+#include "controlplane/monitoring/http_access.h"
 #include "controlplane/monitoring/open_metrics.h"
 #include "controlplane/monitoring/page_files.h"
 
@@ -13,11 +13,18 @@ HttpResponse no_answer() {
     return {503, "the control thread is not responding\n"};
 }
 
-// A web site can let its own name resolve to 127.0.0.1, and then read this server through the
-// operator's browser (DNS rebinding). Such requests have that name as their host.
-bool is_local_host(const std::string& host) {
-    return host.empty() || host == "localhost" || host.starts_with("localhost:") ||
-           endpoint_from_text(host).has_value();
+// nullopt: the client may read everything.
+std::optional<HttpResponse> refusal_of(const HttpBackend& backend, const HttpRequest& request) {
+    if (!refuse_http_client(request, {})) {
+        return std::nullopt;  // without the control thread, which may hang
+    }
+    const auto allow_from = backend.allow_from();
+    if (!allow_from) {
+        return no_answer();
+    }
+    return refuse_http_client(request, *allow_from).transform([](const std::string& why) {
+        return HttpResponse{403, why + '\n'};
+    });
 }
 
 HttpResponse probe_response(const std::optional<Outcome>& outcome) {
@@ -26,6 +33,15 @@ HttpResponse probe_response(const std::optional<Outcome>& outcome) {
     }
     return outcome->has_value() ? HttpResponse{200, "ok\n"}
                                 : HttpResponse{503, outcome->error().message + '\n'};
+}
+
+// The text of a finding may quote addresses and settings. Its code is among the metrics anyway.
+HttpResponse readiness_response(const HttpBackend& backend, const HttpRequest& request) {
+    const std::optional<Outcome> outcome = backend.readiness();
+    if (outcome && !outcome->has_value() && refusal_of(backend, request)) {
+        return {503, "not ready: " + outcome->error().code + '\n'};
+    }
+    return probe_response(outcome);
 }
 
 HttpResponse command_response(const std::optional<Outcome>& outcome) {
@@ -46,10 +62,8 @@ HttpResponse command_response(const std::optional<Outcome>& outcome) {
 
 HttpResponse metrics_response(std::span<const Metric> table,
                               const Json& snapshot,
-                              const std::string& accept) {
-    const auto names = [&accept](const char* type) {
-        return accept.find(type) != std::string::npos;
-    };
+                              std::string_view accept) {
+    const auto names = [&accept](const char* type) { return accept.contains(type); };
     if (names("text/plain") && !names("application/openmetrics-text")) {
         return {
             200, to_prometheus_text(table, snapshot), "text/plain; version=0.0.4; charset=utf-8"};
@@ -74,24 +88,28 @@ std::vector<std::string> show_words(const std::string& rest) {
 HttpResponse route_request(const HttpBackend& backend, const HttpRequest& request) {
     constexpr std::string_view kShow = "/show/";
     const std::string& path = request.path;
-    if (backend.on_loopback && !is_local_host(request.host)) {
+    if (backend.on_loopback && may_be_rebound(request)) {
         return {403, "on loopback, the host of a request must be localhost or an IP address\n"};
-    }
-    for (const PageFile& file : page_files()) {
-        if (path == file.path) {
-            return {200, std::string(file.text), file.type};
-        }
     }
     if (path == "/livez") {
         return probe_response(backend.liveness());
     }
     if (path == "/readyz") {
-        return probe_response(backend.readiness());
+        return readiness_response(backend, request);
     }
     if (path == "/metrics") {
         const std::optional<Outcome> snapshot = backend.snapshot();
-        return snapshot ? metrics_response(backend.metrics, snapshot->value(), request.accept)
-                        : no_answer();
+        return snapshot
+                   ? metrics_response(backend.metrics, snapshot->value(), request.header("accept"))
+                   : no_answer();
+    }
+    if (std::optional<HttpResponse> refusal = refusal_of(backend, request)) {
+        return std::move(*refusal);
+    }
+    for (const PageFile& file : page_files()) {
+        if (path == file.path) {
+            return {200, std::string(file.text), file.type};
+        }
     }
     if (path == "/check") {
         return command_response(backend.command({"check"}, request.query));

@@ -21,6 +21,7 @@ struct HttpBackend {
     std::function<std::optional<Outcome>()> snapshot;
     std::function<std::optional<Outcome>()> liveness;
     std::function<std::optional<Outcome>()> readiness;
+    std::function<std::optional<std::vector<routing::Prefix>>()> allow_from;
     std::span<const Metric> metrics;  // of the snapshot
     bool on_loopback = true;
 };

@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -19,9 +20,12 @@ namespace posthaste::controlplane {
 struct HttpRequest {
     std::string path;  // decoded
     std::vector<std::pair<std::string, std::string>> query{};
-    // Headers, in lower case; empty: none.
-    std::string host{};
-    std::string accept{};
+    std::vector<std::pair<std::string, std::string>> headers{};  // names and values in lower case
+    routing::IpAddress peer{};
+    routing::IpAddress local{};  // to which the peer has connected
+
+    // The value of the first header with this name; empty: none.
+    [[nodiscard]] std::string_view header(std::string_view name) const;
 };
 
 struct HttpResponse {

@@ -22,7 +22,7 @@ HttpService::HttpService(const HttpConfig& config,
                          MonitoringModule& monitoring,
                          dataplane::WakeEvent& wake)
     : address_(http_address(config)),
-      is_default_(config == HttpConfig{}),
+      is_default_(config.listen == HttpConfig{}.listen),
       calls_([&wake] { wake.wake(); }) {
     const auto question = [this, &monitoring](Outcome (MonitoringModule::*answer)()) {
         return [this, &monitoring, answer] {
@@ -37,6 +37,15 @@ HttpService::HttpService(const HttpConfig& config,
     backend_.command = [this, &admin](const auto& words, const auto& named) {
         return call_in_slices(
             [&admin, words, named] { return admin.execute(words, named, {.read_only = true}); });
+    };
+    backend_.allow_from = [this, &config] {
+        // A call that has timed out may still run, so it shares the list.
+        const auto networks = std::make_shared<std::vector<routing::Prefix>>();
+        const auto copy = [networks, &config]() -> Outcome {
+            *networks = config.allow_from;
+            return Json();
+        };
+        return calls_.call(copy) ? std::optional(*networks) : std::nullopt;
     };
     backend_.metrics = monitoring.metrics();
     backend_.on_loopback = address_ && ip_of(*address_).is_loopback();

@@ -23,7 +23,8 @@ namespace posthaste::controlplane {
 
 class HttpService {
   public:
-    // `wake` wakes the control thread. All but `config` must outlive the object.
+    // `wake` wakes the control thread. All arguments must outlive the object. A reload may change
+    // `config.allow_from`.
     HttpService(const HttpConfig& config,
                 AdminModule& admin,
                 MonitoringModule& monitoring,

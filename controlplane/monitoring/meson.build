@@ -13,6 +13,7 @@ page_files = configure_file(
 monitoring_sources = files(
   'control_calls.cpp',
   'health.cpp',
+  'http_access.cpp',
   'http_routes.cpp',
   'http_server.cpp',
   'open_metrics.cpp',
