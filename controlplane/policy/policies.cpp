@@ -93,10 +93,6 @@ void Policies::replace(const BuiltPolicies& built) {
         install(built);
         log_ready(running_);
     }
-    running_.warnings = built.warnings;  // comments can change while the rules stay
-    for (const RuleWarning& warning : built.warnings) {
-        log_warning(warning.where + ": " + warning.text);
-    }
 }
 
 void Policies::install(const BuiltPolicies& built) {

@@ -19,7 +19,7 @@ namespace posthaste::controlplane {
 class Policies {
   public:
     // Replaces the policies, unless `built` is running(). They apply from the next
-    // ForwardingState on. Logs the warnings in either case.
+    // ForwardingState on.
     void replace(const BuiltPolicies& built);
     // Call it once per cycle. True: current() has changed.
     bool turn();

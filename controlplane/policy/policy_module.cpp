@@ -91,14 +91,6 @@ Json decisions(const PolicySet* set,
     return rows;
 }
 
-Json warning_rows(const std::vector<RuleWarning>& warnings) {
-    Json rows = Json::array();
-    for (const RuleWarning& warning : warnings) {
-        rows.push_back({{"where", warning.where}, {"text", warning.text}});
-    }
-    return rows;
-}
-
 constexpr std::array kPolicyOnly{
     Parameter{
         "policy", ValueKind::policy, Need::required, "A policy defined in the configuration file."},
@@ -302,6 +294,12 @@ Reply PolicyModule::test_policies(const PolicyTrial& trial) {
         std::ranges::find(ports, trial.port, &PortConfig::name) == ports.end()) {
         return {refuse(code::not_found, "no port " + trial.port)};
     }
+    if (const std::string errors = compilation_().errors; !errors.empty()) {
+        return {refuse(code::bad_config,
+                       "the last reload found errors in the policies, so the previous ones still "
+                       "apply; correct the errors and reload",
+                       lines_of(errors))};
+    }
     const PolicySet* const set = policies_.current().get();
     Json rows = Json::array();
     routing::PolicyMask matched = 0;
@@ -330,8 +328,7 @@ Reply PolicyModule::test_policies(const PolicyTrial& trial) {
     }
     return scan_timer_.add_times({{"matches", rows},
                                   {"bytes", trial.payload.size()},
-                                  {"decides", decisions(set, ports, trial, matched)},
-                                  {"warnings", warning_rows(policies_.running().warnings)}},
+                                  {"decides", decisions(set, ports, trial, matched)}},
                                  policies_.current(),
                                  trial.payload);
 }

@@ -75,13 +75,13 @@ class PolicyModule final : public Module {
     [[nodiscard]] Outcome show_policy(const std::string& name, const Page& page);
 
     // {matches: [{direction, policy, action, priority, ports, capability, rule, where}], bytes,
-    // decides: [{port, in, out: policy|null}], warnings: [{where, text}] about the running rules,
-    // and the keys of ScanTimer::add_times()}
+    // decides: [{port, in, out: policy|null}], and the keys of ScanTimer::add_times()}
     //
     // matches lists the rules that match the payload, on any port and for any capability, by
     // direction and then by falling priority. decides names the policy that decides about such a
     // message received (in) or sent (out) on the port. No counter changes. not_found: no such
-    // port.
+    // port. bad_config: the last reload refused the policies, so the result would not describe the
+    // files.
     [[nodiscard]] Reply test_policies(const PolicyTrial& trial);
 
   private:

@@ -15,39 +15,42 @@
 #include <vector>
 
 #include "controlplane/config/config.h"
-#include "controlplane/policy/rule_warnings.h"
+#include "controlplane/policy/rule_mistake.h"
 #include "routing/policy/policy_set.h"
 
 namespace posthaste::controlplane {
 
 inline constexpr std::size_t kRulesFileBytesMax = 8 * 1024 * 1024;
 
-// Error messages, one per line. Those beyond kConfigErrorsMax are only counted.
+// Error messages, each beginning on a new line. Those beyond kConfigErrorsMax are only counted.
 class PolicyErrors {
   public:
     // WHERE: [policy NAME] expression = TEXT: WHY. Empty parts are left out.
     void add(const routing::PolicyFault& fault);
     void add(std::string_view where, std::string_view policy, std::string_view why);
+    // Indented lines follow with the rule that was probably meant, and with a spelling that matches
+    // what the rule matches now. `mistake` must have been found in `rule`.
+    void add(std::string_view policy, const routing::PolicyRule& rule, const RuleMistake& mistake);
 
-    [[nodiscard]] bool empty() const { return lines_.empty(); }
+    [[nodiscard]] bool empty() const { return errors_.empty(); }
 
     [[nodiscard]] std::string text() const;
 
   private:
-    void push(std::string_view line);
+    [[nodiscard]] bool is_full() const { return errors_.size() >= kConfigErrorsMax; }
 
-    std::vector<std::string> lines_;
+    std::vector<std::string> errors_;
     std::size_t left_out_ = 0;
 };
 
 // Reads a rule file: one expression per line, without surrounding blanks. Empty lines and lines
-// that begin with '#' are skipped. `path` is used in messages only.
+// that begin with '#' are skipped, unless they seem to hide a rule. `path` is used in messages
+// only.
 [[nodiscard]] std::vector<routing::PolicyRule> read_rules(std::string_view text,
                                                           std::string_view path,
                                                           std::string_view policy,
                                                           const routing::ExpressionFlags& flags,
-                                                          PolicyErrors& errors,
-                                                          RuleWarnings& warnings);
+                                                          PolicyErrors& errors);
 
 // The part of a configuration that concerns policies.
 struct PolicySource {
@@ -65,18 +68,15 @@ using PolicyList = std::vector<routing::Policy>;
 
 // Reads the rule files and checks each expression. `source` must come from a configuration that
 // parse_config() returned.
-[[nodiscard]] std::expected<PolicyList, ConfigError> read_policies(const PolicySource& source,
-                                                                   RuleWarnings& warnings);
+[[nodiscard]] std::expected<PolicyList, ConfigError> read_policies(const PolicySource& source);
 
 struct BuiltPolicies {
     std::shared_ptr<const PolicyList> policies;
     std::shared_ptr<const routing::PolicySet> set;  // null: there are no policies
     std::uint32_t took_ms = 0;                      // to compile
-    std::vector<RuleWarning> warnings{};
 };
 
-// If the policies and the memory limit allow it, the result is `running` with the current
-// warnings. The text of an error ends with the warnings, which may explain it.
+// If the policies and the memory limit allow it, the result is `running`.
 [[nodiscard]] std::expected<BuiltPolicies, ConfigError> build_policies(
     const PolicySource& source, const BuiltPolicies& running = {});
 

@@ -124,6 +124,7 @@ bool class_also_has(const RuleElements& rule, std::size_t member, std::string_vi
 struct CharacterProblem {
     std::string description;  // follows the character's code point
     std::string fix;
+    std::string intended{};  // as in RuleMistake
 };
 
 using MaybeCharacterProblem = std::optional<CharacterProblem>;
@@ -131,11 +132,15 @@ using MaybeCharacterProblem = std::optional<CharacterProblem>;
 MaybeCharacterProblem hidden_character(const RuleElements& rule, std::size_t at) {
     const std::uint32_t point = rule[at].point;
     if (point == 0xfeff) {
-        return {{"is a byte order mark, as from concatenated files", "delete it"}};
+        return {{"is a byte order mark, as from concatenated files",
+                 "delete it",
+                 rule.replaced(at, at + 1, "")}};
     }
     const auto has_point = [point](const CodePointRange& range) { return range.has(point); };
     if (std::ranges::any_of(kInvisibleCharacters, has_point) && !is_part_of_spelling(rule, at)) {
-        return {{"is an invisible character that a message must contain too", "delete it"}};
+        return {{"is an invisible character that a message must contain too",
+                 "delete it",
+                 rule.replaced(at, at + 1, "")}};
     }
     if (point == 0xfffd || kPrivateUse.has(point)) {
         return {{"is left from a wrong conversion between encodings", "retype the text"}};
@@ -154,7 +159,8 @@ MaybeCharacterProblem substituted_character(const RuleElements& rule, std::size_
         return class_also_has(rule, at, ascii)
                    ? MaybeCharacterProblem()
                    : CharacterProblem{"is " + std::string(name) + " and does not act as " + plain,
-                                      "retype it in ASCII or delete it"};
+                                      "retype it in ASCII or delete it",
+                                      rule.replaced(at, at + 1, ascii)};
     };
     for (const AsciiSubstitute& substitute : kAsciiSubstitutes) {
         if (substitute.points.find(point) != std::u32string_view::npos) {
@@ -208,8 +214,10 @@ MaybeCharacterProblem character_problem(const RuleElements& rule, std::size_t at
                            CodePointRange{0x531, 0x1dff}.has(rule[at].point) ||
                            kEastAsianScripts.has(rule[at].point);
     if (is_letter && (rule.is_escaped(at - 1, "b") || rule.is_escaped(at + 1, "b"))) {
+        const std::size_t boundary = rule.is_escaped(at - 1, "b") ? at - 1 : at + 1;
         return {{"is not a word character for \\b, so the word on its own does not match",
-                 "delete the \\b next to it"}};
+                 "delete the \\b next to it",
+                 rule.replaced(boundary, boundary + 1, "")}};
     }
     return rule.expression().flags.utf8 ? std::nullopt : character_as_bytes(rule, at);
 }
@@ -243,7 +251,8 @@ MaybeRuleMistake find_character_mistake(const RuleElements& rule) {
             return RuleMistake{element.text,
                                code_point_name(element.point) + " " + problem->description,
                                std::move(problem->fix),
-                               hex_escape_of(element, rule.expression().flags.utf8)};
+                               hex_escape_of(element, rule.expression().flags.utf8),
+                               std::move(problem->intended)};
         }
     }
     return std::nullopt;

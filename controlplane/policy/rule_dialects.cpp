@@ -2,6 +2,7 @@
 #include "controlplane/policy/rule_dialects.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "controlplane/policy/rule_characters.h"
 
@@ -15,12 +16,35 @@ bool is_followed_by(const RuleElements& rule, std::size_t at, std::string_view t
 }
 
 // An escape that Hyperscan reads as the character after the backslash.
-RuleMistake literal_escape_mistake(const RuleElement& element, std::string fix) {
+RuleMistake literal_escape_mistake(const RuleElement& element,
+                                   std::string fix,
+                                   std::string intended) {
     const char character = static_cast<char>(element.point);
     return {element.text,
             std::string(element.text) + " matches a literal " + character,
             std::move(fix),
-            std::string("[") + character + "]"};
+            std::string("[") + character + "]",
+            std::move(intended)};
+}
+
+// The rule as grep -E would have it: the operators with and without a backslash change places.
+std::string in_extended_syntax(const RuleElements& rule) {
+    constexpr std::string_view kOperators = "(){}|+?";
+    std::string text;
+    for (std::size_t at = 0; at < rule.size(); ++at) {
+        text += at == 0 ? "" : rule.between(at - 1, at);
+        text += rule.is(at, kOperators) ? "\\" : "";
+        text += rule[at].text.substr(rule.is_escaped(at, kOperators) ? 1 : 0);
+    }
+    return rule.replaced(0, rule.size(), text);
+}
+
+// The rule with one backslash for each doubled one, as a string literal yields it.
+std::string with_single_backslashes(std::string text) {
+    for (auto at = text.find(R"(\\)"); at != std::string::npos; at = text.find(R"(\\)", at + 1)) {
+        text.erase(at, 1);
+    }
+    return text;
 }
 
 // "\\d+" from a string literal. A word after the backslashes suggests a Windows path instead.
@@ -42,7 +66,8 @@ MaybeRuleMistake doubled_backslash(const RuleElements& rule, std::size_t at) {
     return RuleMistake{rule[at].text,
                        "the doubled backslash of a string literal matches a literal backslash",
                        "write a single backslash",
-                       "\\x5c"};
+                       "\\x5c",
+                       with_single_backslashes(rule.expression().text)};
 }
 
 // The operators of grep and sed without -E.
@@ -57,9 +82,10 @@ MaybeRuleMistake basic_syntax(const RuleElements& rule, std::size_t at) {
         const bool is_boundary = rule.is_escaped(at, "<") ? before_word || rule.is(at + 1, "([")
                                                           : after_word || rule.is(at - 1, ")]");
         const bool is_tag = is_followed_by(rule, 0, "<\\/") || is_followed_by(rule, 0, "</");
-        return is_boundary && !is_tag
-                   ? literal_escape_mistake(rule[at], "write \\b for a word boundary")
-                   : MaybeRuleMistake();
+        return is_boundary && !is_tag ? literal_escape_mistake(rule[at],
+                                                               "write \\b for a word boundary",
+                                                               rule.replaced(at, at + 1, "\\b"))
+                                      : MaybeRuleMistake();
     }
     const bool is_operator =
         (rule.is_escaped(at, "|") && (after_word || after_class) &&
@@ -71,7 +97,8 @@ MaybeRuleMistake basic_syntax(const RuleElements& rule, std::size_t at) {
     if (!is_operator) {
         return std::nullopt;
     }
-    return literal_escape_mistake(rule[at], "write the operators of grep without backslashes");
+    return literal_escape_mistake(
+        rule[at], "write the operators of grep without backslashes", in_extended_syntax(rule));
 }
 
 MaybeRuleMistake unknown_escape(const RuleElements& rule, std::size_t at) {
@@ -82,16 +109,21 @@ MaybeRuleMistake unknown_escape(const RuleElements& rule, std::size_t at) {
             element, "the backslashes of the Windows path begin escapes", "double them");
     }
     if (rule.is_escaped(at, "ijmqyFIJMOTY")) {
-        return literal_escape_mistake(element,
-                                      "write \\b for a word boundary, or \\\\ for a backslash");
+        return literal_escape_mistake(
+            element,
+            "write \\b for a word boundary, or \\\\ for a backslash",
+            rule.is_escaped(at, "myM") ? rule.replaced(at, at + 1, "\\b") : "");
     }
     if (rule.is_escaped(at, "x") && element.text.size() == 2) {
         return RuleMistake{
             element.text, "\\x without digits matches a NUL byte", "add two digits", "\\x00"};
     }
     if (at == 0 && rule.is_escaped(at, "v") && rule.size() > 1 && !rule.is(1, "?*+{|")) {
-        return RuleMistake{
-            element.text, "Vim's \\v matches a line break here", "delete it", "[\\v]"};
+        return RuleMistake{element.text,
+                           "Vim's \\v matches a line break here",
+                           "delete it",
+                           "[\\v]",
+                           rule.replaced(0, 1, "")};
     }
     return std::nullopt;
 }
@@ -113,14 +145,23 @@ MaybeRuleMistake literal_braces(const RuleElements& rule, std::size_t at) {
     const auto has_any = [inside](std::string_view set) {
         return inside.find_first_of(set) != std::string_view::npos;
     };
+    std::string compact(inside);
+    std::erase(compact, ' ');
     if (has_any(kRuleLetters) && has_any(",")) {
-        return punctuation_mistake(
-            rule[at], "the shell's {a,b} matches literally", "write (a|b) for alternatives");
+        std::ranges::replace(compact, ',', '|');
+        return punctuation_mistake(rule[at],
+                                   "the shell's {a,b} matches literally",
+                                   "write (a|b) for alternatives",
+                                   rule.replaced(at, close + 1, "(" + compact + ")"));
     }
     if (!has_any(kRuleLetters) && has_any(kRuleDigits)) {
+        std::ranges::replace_if(
+            compact, [](char c) { return c == '-' || c == ';'; }, ',');
+        compact.insert(0, compact.starts_with(',') ? "{0" : "{");
         return punctuation_mistake(rule[at],
                                    "the braces are not a quantifier and match literally",
-                                   "write {N}, {MIN,} or {MIN,MAX}, without spaces");
+                                   "write {N}, {MIN,} or {MIN,MAX}, without spaces",
+                                   rule.replaced(at, close + 1, compact + "}"));
     }
     return std::nullopt;
 }
@@ -149,7 +190,10 @@ MaybeRuleMistake foreign_class(const RuleElements& rule, std::size_t at) {
     }
     if (is_first && rule.is_member(at, "!") && rule.is_member(at + 1, kRuleAlphanumerics) &&
         rule.is_member(at + 2, "-")) {
-        return punctuation_mistake(rule[at], "! does not negate a class", "write ^ for it");
+        return punctuation_mistake(rule[at],
+                                   "! does not negate a class",
+                                   "write ^ for it",
+                                   rule.replaced(at, at + 1, "^"));
     }
     const bool is_operand = (rule.is_member(at - 1, "&") && rule.is_member(at - 2, "&")) ||
                             (rule.is_member(at - 1, "-") && is_followed_by(rule, at, "]]"));
@@ -175,10 +219,14 @@ MaybeRuleMistake words_in_class(const RuleElements& rule, std::size_t at) {
     if (!rule.is(end, "]") || std::ranges::adjacent_find(letters) == letters.end()) {
         return std::nullopt;
     }
-    return RuleMistake{rule[at + 1].text,
-                       "the brackets match a single one of these letters",
-                       "write \\[word\\] for brackets, or (one|other) for alternatives",
-                       hex_escape_of(rule[at + 1], false)};
+    const std::string words = rule.between(at, end);
+    return RuleMistake{
+        rule[at + 1].text,
+        "the brackets match a single one of these letters",
+        "write \\[word\\] for brackets, or (one|other) for alternatives",
+        hex_escape_of(rule[at + 1], false),
+        rule.replaced(
+            at, end + 1, words.contains('|') ? "(" + words + ")" : "\\[" + words + "\\]")};
 }
 
 // secret*.txt, /keys/*/id and BEGIN * KEY. At the end of a rule, a wildcard does no harm.
@@ -198,7 +246,8 @@ MaybeRuleMistake shell_wildcard(const RuleElements& rule, std::size_t at) {
     return RuleMistake{rule[at].text,
                        "* is not a wildcard: it repeats the character before it",
                        "write .* for any text, or \\* for an asterisk",
-                       "{0,}"};
+                       "{0,}",
+                       rule.replaced(at, at + 1, ".*")};
 }
 
 // SQL's %secret% and Lua's %d+, but not 100%, %2e or %s.
@@ -208,7 +257,13 @@ MaybeRuleMistake percent_sign(const RuleElements& rule, std::size_t at) {
     }
     if (rule.is(at + 1, "adsw") && rule.is(at + 2, "+*")) {
         return punctuation_mistake(
-            rule[at], "Lua's classes such as %d match literally", "write \\d, \\s or \\w");
+            rule[at],
+            "Lua's classes such as %d match literally",
+            "write \\d, \\s or \\w",
+            rule.replaced(
+                at,
+                at + 2,
+                rule.is(at + 1, "a") ? "[[:alpha:]]" : "\\" + std::string(rule[at + 1].text)));
     }
     const bool is_encoded = rule.skip(at + 1, kRuleHexDigits) > at + 2;
     const bool is_first = at == 0 && (rule.is(rule.size() - 1, "%") ||
@@ -218,8 +273,10 @@ MaybeRuleMistake percent_sign(const RuleElements& rule, std::size_t at) {
     if (rule.size() < 3 || is_closing || (!is_first && !is_last)) {
         return std::nullopt;
     }
-    return punctuation_mistake(
-        rule[at], "SQL's wildcard % matches literally", "delete it, or write .* for any text");
+    return punctuation_mistake(rule[at],
+                               "SQL's wildcard % matches literally",
+                               "delete it, or write .* for any text",
+                               rule.replaced(at, at + 1, ""));
 }
 
 // Spaces for layout, as in "one | other" or before a remark.
@@ -228,8 +285,11 @@ MaybeRuleMistake layout_space(const RuleElements& rule, std::size_t at) {
         return std::nullopt;
     }
     if (rule.spells(at, " | ") && !rule.is(at - 1, "(|") && !rule.is(at + 3, "?*")) {
-        return RuleMistake{
-            rule[at].text, "the spaces around | are part of the rule", "delete them", "\\x20"};
+        return RuleMistake{rule[at].text,
+                           "the spaces around | are part of the rule",
+                           "delete them",
+                           "\\x20",
+                           rule.replaced(at, at + 3, "|")};
     }
     if (rule.is(at + 1, " ") && !rule.is(at + 2, "?*+{") && !rule.is_escaped(at - 1, "x")) {
         return RuleMistake{rule[at].text,

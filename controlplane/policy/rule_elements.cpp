@@ -194,4 +194,18 @@ std::string_view RuleElements::text(std::size_t first, std::size_t end) const {
                : std::string_view();
 }
 
+std::string RuleElements::between(std::size_t left, std::size_t right) const {
+    return {elements_[left].text.end(), elements_[right].text.begin()};
+}
+
+std::string RuleElements::replaced(std::size_t first,
+                                   std::size_t end,
+                                   std::string_view replacement) const {
+    const std::string_view part = text(first, end);
+    std::string whole = expression_.text;
+    whole.replace(
+        static_cast<std::size_t>(part.data() - expression_.text.data()), part.size(), replacement);
+    return whole;
+}
+
 }  // namespace posthaste::controlplane

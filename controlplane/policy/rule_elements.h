@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -54,6 +55,16 @@ class RuleElements {
 
     // The source text of the elements from `first` up to, but not including, `end`.
     [[nodiscard]] std::string_view text(std::size_t first, std::size_t end) const;
+
+    // The source text after the element `left` and before `right`, including any (?i). Both must
+    // exist, in this order.
+    [[nodiscard]] std::string between(std::size_t left, std::size_t right) const;
+
+    // The whole expression, with `replacement` in place of text(first, end), which must not be
+    // empty.
+    [[nodiscard]] std::string replaced(std::size_t first,
+                                       std::size_t end,
+                                       std::string_view replacement) const;
 
   private:
     const routing::Expression& expression_;

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/policy/rule_surroundings.h"
 
+#include <algorithm>
+#include <utility>
+
 #include "controlplane/config/saved_text.h"
 #include "controlplane/policy/rule_characters.h"
 
@@ -44,16 +47,21 @@ MaybeRuleMistake comment_in_rule(const RuleElements& rule) {
                                  (rule.spells(at, "# ") || rule.spells(at - 1, "// "));
         if (is_attached ||
             ((at == 0 || rule.is(at - 1, kRuleBlanks)) && begins_comment(rule, at))) {
+            const std::size_t start = is_attached && rule.is(at, "/") ? at - 1 : at;
             return punctuation_mistake(rule[at],
                                        "the comment is part of the rule",
-                                       "put it on a line of its own that begins with #");
+                                       "put it on a line of its own that begins with #",
+                                       rule.replaced(start, rule.size(), ""));
         }
     }
     const RuleElement& last = rule[rule.size() - 1];
     if (rule.is(rule.size() - 1, " ") && !last.is_extended &&
         rule.expression().text.ends_with(')')) {
-        return RuleMistake{
-            last.text, "the space before the comment is part of the rule", "delete it", "\\x20"};
+        return RuleMistake{last.text,
+                           "the space before the comment is part of the rule",
+                           "delete it",
+                           "\\x20",
+                           rule.replaced(rule.size() - 1, rule.size(), "")};
     }
     return std::nullopt;
 }
@@ -84,7 +92,11 @@ MaybeRuleMistake quotes_around_rule(const RuleElements& rule) {
     if (!is_closed && !rule.spells(0, "```")) {
         return std::nullopt;
     }
-    return punctuation_mistake(rule[open], "the quotes are part of the rule", kWriteExpressionOnly);
+    return punctuation_mistake(
+        rule[open],
+        "the quotes are part of the rule",
+        kWriteExpressionOnly,
+        is_closed ? rule.replaced(0, rule.size(), rule.between(body - 1, close)) : "");
 }
 
 // /bin/su, /admin/ and /\.git/ are paths.
@@ -126,9 +138,28 @@ MaybeRuleMistake delimiters_around_rule(const RuleElements& rule) {
     if (!is_clear && (has_inner || is_path || (open == 0 && delimiter != "/" && flags.empty()))) {
         return std::nullopt;
     }
+    std::string modes(flags);
+    std::erase_if(modes, [](char flag) { return !std::string_view("imsx").contains(flag); });
+    modes = modes.empty() ? "" : "(?" + modes + ")";
     return punctuation_mistake(rule[open],
                                "the delimiters and any flags after them are part of the rule",
-                               "write only the expression, with (?i) before it to ignore case");
+                               "write only the expression, with (?i) before it to ignore case",
+                               rule.replaced(0, rule.size(), modes + rule.between(open, close)));
+}
+
+// The text between the first and the last quote, unless code with flags may surround it.
+std::string string_in_code(const RuleElements& rule) {
+    std::size_t open = 0;
+    while (open < rule.size() && !rule.is(open, "\"'`")) {
+        ++open;
+    }
+    const std::size_t end = size_without_separator(rule);
+    const std::size_t close = end - (rule.is(end - 1, ")") ? 2 : 1);
+    if (open >= close || !rule.is(close, rule[open].text)) {
+        return {};
+    }
+    const std::string text = rule.between(open, close);
+    return text.contains(rule[open].text) ? "" : text;
 }
 
 // re.compile(r"text"), new RegExp("text"), grep -E 'text'
@@ -140,14 +171,18 @@ MaybeRuleMistake code_around_rule(const RuleElements& rule) {
                                  : punctuation_mistake(blank, kCause, kWriteExpressionOnly);
     }
     const std::size_t open = rule.skip(0, std::string(kRuleAlphanumerics) + " =._:");
-    if (rule[open].text != "(" || !rule.is(rule.skip(open + 1, " rRb@#"), "\"'`/")) {
+    if (!rule.is(open, "(") || rule[open].text != "(" ||
+        !rule.is(rule.skip(open + 1, " rRb@#"), "\"'`/")) {
         return std::nullopt;
     }
     const std::string name = lower_case(rule.text(0, open));
     for (const std::string_view part : {"re.", "regex", "pattern", "preg_", "match"}) {
         if (name.find(part) != std::string::npos) {
-            return RuleMistake{
-                rule[open].text, std::string(kCause), std::string(kWriteExpressionOnly), "(?:"};
+            return RuleMistake{rule[open].text,
+                               std::string(kCause),
+                               std::string(kWriteExpressionOnly),
+                               "(?:",
+                               string_in_code(rule)};
         }
     }
     return std::nullopt;
@@ -164,7 +199,11 @@ MaybeRuleMistake key_before_rule(const RuleElements& rule) {
     if (!is_key || !rule.is(sign, "=:")) {
         return std::nullopt;
     }
-    return punctuation_mistake(rule[sign], "the key is part of the rule", kWriteExpressionOnly);
+    const bool has_expression = !is_listed_word(key, "action flags");
+    return punctuation_mistake(rule[sign],
+                               "the key is part of the rule",
+                               kWriteExpressionOnly,
+                               has_expression ? rule.replaced(0, sign + 1, "") : "");
 }
 
 MaybeRuleMistake list_around_rule(const RuleElements& rule) {
@@ -178,13 +217,31 @@ MaybeRuleMistake list_around_rule(const RuleElements& rule) {
         return RuleMistake{rule[0].text,
                            "the list marker is part of the rule",
                            std::string(kWriteExpressionOnly),
-                           hex_escape_of(rule[0], rule.expression().flags.utf8)};
+                           hex_escape_of(rule[0], rule.expression().flags.utf8),
+                           rule.replaced(0, blank + 1, "")};
     }
     if (rule.is(rule.size() - 1, ",") && rule.size() > 1) {
-        return punctuation_mistake(
-            rule[rule.size() - 1], "the final comma is part of the rule", "delete it");
+        return punctuation_mistake(rule[rule.size() - 1],
+                                   "the final comma is part of the rule",
+                                   "delete it",
+                                   rule.replaced(rule.size() - 1, rule.size(), ""));
     }
     return std::nullopt;
+}
+
+// The rule with the character in place of the entity from `at` to the semicolon at `end`; empty if
+// it is not a usual one.
+std::string with_entity_decoded(const RuleElements& rule, std::size_t at, std::size_t end) {
+    using Entity = std::pair<std::string_view, std::string_view>;
+    constexpr Entity kEntities[] = {{"#39", "'"},
+                                    {"amp", "&"},
+                                    {"apos", "'"},
+                                    {"gt", ">"},
+                                    {"lt", "<"},
+                                    {"nbsp", " "},
+                                    {"quot", "\""}};
+    const auto* const entity = std::ranges::find(kEntities, rule.text(at + 1, end), &Entity::first);
+    return entity == std::end(kEntities) ? "" : rule.replaced(at, end + 1, entity->second);
 }
 
 MaybeRuleMistake html_in_rule(const RuleElements& rule) {
@@ -200,8 +257,10 @@ MaybeRuleMistake html_in_rule(const RuleElements& rule) {
                                               "amp apos bsol gt hellip ldquo lsquo lt mdash nbsp "
                                               "ndash quot rdquo rsquo shy vert");
         if (rule.is(at, "&") && is_entity && rule.is(end, ";")) {
-            return punctuation_mistake(
-                rule[at], "the HTML entity is not decoded", "write the character itself");
+            return punctuation_mistake(rule[at],
+                                       "the HTML entity is not decoded",
+                                       "write the character itself",
+                                       with_entity_decoded(rule, at, end));
         }
         const std::string_view rest = rule.text(end, rule.size());
         const bool is_markup = at == 0 ? is_listed_word(name, "code li p pre span td tt") &&
@@ -211,7 +270,8 @@ MaybeRuleMistake html_in_rule(const RuleElements& rule) {
             return RuleMistake{rule[at].text,
                                "the HTML tag is part of the rule",
                                std::string(kWriteExpressionOnly),
-                               "[<]"};
+                               "[<]",
+                               at == 0 ? "" : rule.replaced(at, rule.size(), "")};
         }
     }
     return std::nullopt;

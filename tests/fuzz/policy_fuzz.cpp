@@ -5,7 +5,7 @@
 // depth), the rules up to a zero byte, the payload. Holds: a rule is refused with a reason or
 // taken, and what is taken has no longer match than was counted; scanning finds the same as listing
 // does, for policies that were asked about only, and counts it; more of the payload never changes
-// what is found in less of it; warnings are printable, and the escapes that they suggest keep an
+// what is found in less of it; errors are printable, and the spelling that they suggest keeps an
 // expression valid and its matches as long.
 #include <hs/hs_compile.h>
 
@@ -19,6 +19,7 @@
 #include <utility>
 
 #include "controlplane/policy/policy_rules.h"
+#include "controlplane/policy/rule_checks.h"
 #include "routing/base/check.h"
 #include "routing/base/text.h"
 #include "routing/policy/policy_set.h"
@@ -56,14 +57,8 @@ void check_width(const routing::Expression& expression) {
 }
 
 void check_escape(const routing::Expression& expression) {
-    if (const auto mistake = controlplane::find_rule_mistake(expression)) {
-        routing::Expression escaped = expression;
-        escaped.text.replace(
-            static_cast<std::size_t>(mistake->part.data() - expression.text.data()),
-            mistake->part.size(),
-            mistake->escape);
-        CHECK(widths_of(escaped) == widths_of(expression));
-    }
+    CHECK(widths_of({controlplane::exact_spelling(expression), expression.flags}) ==
+          widths_of(expression));
 }
 
 std::vector<Policy> policies_of(std::uint8_t control, std::string_view text) {
@@ -73,12 +68,14 @@ std::vector<Policy> policies_of(std::uint8_t control, std::string_view text) {
     flags.dotall = (control & 4) != 0;
     flags.utf8 = (control & 8) != 0;
     controlplane::PolicyErrors errors;
-    controlplane::RuleWarnings warnings;
     std::vector<Policy> policies((control & 16) != 0 ? 2 : 1);
     std::size_t taken = 0;
     std::size_t positions = 0;
-    for (auto& rule : controlplane::read_rules(text, "fuzz", "p", flags, errors, warnings)) {
+    for (auto& rule : controlplane::read_rules(text, "fuzz", "p", flags, errors)) {
         CHECK(!rule.expression.text.empty());
+        if (const auto mistake = controlplane::find_rule_mistake(rule.expression)) {
+            errors.add("p", rule, *mistake);
+        }
         const auto why = routing::refuse_expression(rule.expression);
         if (why.has_value()) {
             CHECK(!why->empty());
@@ -92,9 +89,9 @@ std::vector<Policy> policies_of(std::uint8_t control, std::string_view text) {
             policies[taken++ % policies.size()].rules.push_back(std::move(rule));
         }
     }
-    for (const controlplane::RuleWarning& warning : warnings.list()) {
-        CHECK(routing::is_printable_utf8(warning.text));
-    }
+    std::string all_errors = errors.text();
+    std::erase(all_errors, '\n');
+    CHECK(routing::is_printable_utf8(all_errors));
     for (Policy& policy : policies) {
         policy.ports = {0};
     }

@@ -6,6 +6,7 @@ test(
       'identity_property_test.cpp',
       'numa_property_test.cpp',
       'config_roundtrip_test.cpp',
+      'rule_spelling_property_test.cpp',
     ],
     dependencies: [controlplane, crypto, gtest_main, rapidcheck, test_frames],
   ),

@@ -200,9 +200,7 @@ Result run_command(RouterClient& router,
     if (settings.json) {
         return {exit_code_of_answer(data), json_text(data, settings), {}};
     }
-    const View view = view_of(words);
-    const std::string warnings = take_warnings(view, data);
-    return {exit_code_of_answer(data), render(view, data, settings.wide), warnings};
+    return {exit_code_of_answer(data), render(view_of(words), data, settings.wide), {}};
 }
 
 std::string json_text(const Json& value, const Settings& settings) {

@@ -275,18 +275,6 @@ std::string render(const View& view, const Json& data, bool wide) {
     return data.contains("outcome") ? outcome_line(data) : object_text(view, data, wide, true);
 }
 
-std::string take_warnings(const View& view, Json& data) {
-    std::string lines;
-    if (!view.warnings.empty() && data.contains(view.warnings)) {
-        for (const Json& row : value_of(data, view.warnings)) {
-            lines += cell("where", value_of(row, "where")) +
-                     ": warning: " + cell("text", value_of(row, "text")) + '\n';
-        }
-        data.erase(std::string(view.warnings));
-    }
-    return lines;
-}
-
 std::string event_line(const Json& event) {
     const Json& at = value_of(event, "at_ms");
     const std::uint64_t ms = at.is_number_unsigned() ? at.get<std::uint64_t>() : 0;

@@ -17,9 +17,6 @@ using controlplane::Json;
 // view first. Ends with a newline.
 [[nodiscard]] std::string render(const View& view, const Json& data, bool wide);
 
-// Removes the view's warnings from `data`, and returns them as lines: WHERE: warning: TEXT.
-[[nodiscard]] std::string take_warnings(const View& view, Json& data);
-
 // One event as one line: time (UTC), event, object.
 [[nodiscard]] std::string event_line(const Json& event);
 

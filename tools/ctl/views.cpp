@@ -217,7 +217,7 @@ constexpr std::array kClaims{
 };
 
 constexpr std::array kViews{
-    View{"policy test", kMatches, {}, {}, {}, "warnings"},
+    View{"policy test", kMatches, {}},
     View{"show agents", kAgents, {}},
     View{"show bonds", kBonds, {}},
     View{"show capabilities", kCapabilities, {}, {}, "failed_percent"},

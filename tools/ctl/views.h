@@ -15,9 +15,9 @@ struct View {
     std::string_view command;                   // the command
     std::span<const std::string_view> columns;  // empty: all; --wide: all, these first
     std::span<const std::string_view> totals;   // columns with a total
-    std::string_view details{};   // key of a table in each row; --wide prints these tables last
-    std::string_view sort_by{};   // numeric column: highest first, rows without a value last
-    std::string_view warnings{};  // key of a list of {where, text} that goes to stderr
+    std::string_view details{};  // key of a table in each row; --wide prints these tables last
+    std::string_view sort_by{};  // numeric column: highest first, rows without a value last
+};
 };
 
 // The view of the command that `words` begins with; empty if there is none.

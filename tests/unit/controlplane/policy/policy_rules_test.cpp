@@ -19,8 +19,7 @@ using routing::PolicyRule;
 namespace {
 
 std::vector<PolicyRule> rules_of(std::string_view text, PolicyErrors& errors) {
-    RuleWarnings warnings;
-    return read_rules(text, "a.rules", "p", {}, errors, warnings);
+    return read_rules(text, "a.rules", "p", {}, errors);
 }
 
 class policy_rules : public ::testing::Test {
@@ -48,7 +47,7 @@ class policy_rules : public ::testing::Test {
 
     // What is wrong, without the test's folder.
     std::string errors() {
-        const auto list = read_policies(source, warnings);
+        const auto list = read_policies(source);
         if (list.has_value()) {
             return {};
         }
@@ -63,7 +62,6 @@ class policy_rules : public ::testing::Test {
 
     support::ScratchDirectory folder;
     PolicySource source;
-    RuleWarnings warnings;
 };
 
 }  // namespace
@@ -123,7 +121,7 @@ TEST_F(policy_rules, a_section_becomes_a_policy) {
     config.action = PolicyAction::redirect;
     config.redirect = "scanner";
     config.priority = 900;
-    const auto list = read_policies(source, warnings);
+    const auto list = read_policies(source);
     ASSERT_TRUE(list.has_value()) << list.error().text;
     const routing::Policy& policy = list->at(0);
     EXPECT_EQ(policy.name, "secrets");
@@ -145,11 +143,34 @@ TEST_F(policy_rules, without_ports_it_is_all_but_the_one_mirrored_to) {
     PolicyConfig& mirroring = add("mirroring", "a");
     mirroring.action = PolicyAction::mirror;
     mirroring.mirror_port = "tap";
-    const auto list = read_policies(source, warnings);
+    const auto list = read_policies(source);
     ASSERT_TRUE(list.has_value());
     EXPECT_EQ(list->at(0).ports, (std::vector<std::uint16_t>{0, 1, 2}));
     EXPECT_EQ(list->at(1).ports, (std::vector<std::uint16_t>{0, 1}));
     EXPECT_EQ(list->at(1).mirror_port, 2);
+}
+
+TEST_F(policy_rules, a_mirror_needs_another_port_to_apply_to) {
+    source.ports = {"tap"};
+    PolicyConfig& mirroring = add("p", "a");
+    mirroring.action = PolicyAction::mirror;
+    mirroring.mirror_port = "tap";
+    EXPECT_TRUE(errors().starts_with("box.ini:10: [policy p] mirror_port is the only port"));
+}
+
+TEST_F(policy_rules, a_mistake_is_refused_with_both_spellings) {
+    add("p", "").rules = file("a.rules", "fine\n\"für\u00a0dich\"\n");
+    EXPECT_EQ(errors(),
+              "a.rules:2: [policy p] character 1: the quotes are part of the rule; write only the "
+              "expression. If it is intended, write \\\" there\n"
+              "  probably meant: für dich\n"
+              "  to keep its meaning: \\\"für\\xc2\\xa0dich\"\n");
+}
+
+TEST_F(policy_rules, a_mistake_in_an_invalid_rule_is_named_without_an_escape) {
+    add("p", "/^a/i");
+    EXPECT_TRUE(errors().contains("to ignore case\n  probably meant: (?i)^a\nbox.ini:11: "))
+        << errors();
 }
 
 TEST_F(policy_rules, every_bad_rule_is_named) {
@@ -193,7 +214,7 @@ TEST_F(policy_rules, a_file_may_begin_with_a_byte_order_mark) {
     add("p", "").rules = file("a.rules",
                               "\xef\xbb\xbf"
                               "alpha\r\nbeta\r\n");
-    const auto list = read_policies(source, warnings);
+    const auto list = read_policies(source);
     ASSERT_TRUE(list.has_value()) << list.error().text;
     EXPECT_EQ((*list)[0].rules[0].expression.text, "alpha");
     add("q", "").rules = file("b.rules", std::string("a\0l\0", 4));

@@ -19,7 +19,9 @@ namespace {
 class reload : public ::testing::Test {
   protected:
     void write(const std::string& more) const {
-        std::ofstream(ini) << "[port a]\ndevice = net_null0\naddresses = 10.0.0.1/24\n" << more;
+        std::ofstream(ini)
+            << "[port a]\ndevice = net_null0\naddresses = 10.0.0.1/24\nidentity = open\n"
+            << more;
     }
 
     void write_rules(const std::string& text) const { std::ofstream(rules) << text; }
@@ -38,7 +40,7 @@ class reload : public ::testing::Test {
     support::ScratchDirectory folder;
     std::string ini = folder / "box.ini";
     std::string rules = folder / "words.rules";
-    std::string policy = "[policy words]\nrules = " + rules + "\n";
+    std::string policy = "[policy words]\naction = drop\nrules = " + rules + "\n";
     std::optional<OperationError> refusal;
     std::vector<std::size_t> applied;  // the number of rules, each time
     std::uint64_t now_ms = 0;
