@@ -62,7 +62,7 @@ std::string cluster_row(const ClusterConfig& cluster) {
 
 std::string callers_of(const TenantConfig& tenant) {
     if (tenant.accept_from.empty() || !tenant.enforce) {
-        return "anyone";
+        return "by anyone";
     }
     std::vector<std::string_view> callers{tenant.name};
     for (const std::string& item : tenant.accept_from) {
@@ -72,13 +72,13 @@ std::string callers_of(const TenantConfig& tenant) {
                                                                : std::string_view(item));
         }
     }
-    return (callers.size() == 1 ? "only " : "") + joined(callers);
+    return (callers.size() == 1 ? "only by " : "by ") + joined(callers);
 }
 
 std::string tenant_row(const TenantConfig& tenant) {
     const std::string accepted =
         tenant.accept_from.empty() ? std::string(kAnyoneWord) : joined(tenant.accept_from);
-    std::string text = "called by " + callers_of(tenant);
+    std::string text = "called " + callers_of(tenant);
     std::string settings = "accept_from = " + accepted;
     if (!tenant.capabilities.empty()) {
         text += (tenant.exclusive && tenant.enforce ? "; no others may offer "

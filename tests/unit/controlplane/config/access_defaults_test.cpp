@@ -173,7 +173,7 @@ TEST(access_summary, names_who_may_register_and_who_may_call_whom) {
         "who may call whom:\n"
         "  tenant billing: called by billing, shop; no others may offer billing/* (accept_from = "
         "shop; exclusive = yes)\n"
-        "  tenant shop: called by only shop (accept_from = shop)\n"
+        "  tenant shop: called only by shop (accept_from = shop)\n"
         "  tenant news: called by anyone (accept_from = @anyone)\n"
         "  tenant trial: called by anyone (accept_from = trial; enforce = no)\n"
         "  agents without a tenant: called by anyone\n");
