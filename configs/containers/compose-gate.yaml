@@ -1,5 +1,6 @@
 # Adds a gate before router1 of compose.yaml. Agents on this machine reach it at
-# wss://localhost:4748. It needs a certificate: see tools/docs/containers.md#a-gate-in-a-container.
+# wss://localhost:4748, with the routers' secret. It needs a certificate: see
+# tools/docs/containers.md#a-gate-in-a-container.
 
 services:
   gate:

@@ -1,10 +1,11 @@
-# Three routers that form a cluster. They need a keyring: see tools/docs/containers.md#compose.
+# Three routers that form a cluster. They need a keyring and the agents' secret: see
+# tools/docs/containers.md#compose.
 # Agents on this machine reach the routers at 127.0.0.1, on the UDP ports 4747, 4757 and 4767.
 
 x-router: &router
   image: localhost/posthaste:latest
   command: [/etc/posthaste/router.ini]
-  secrets: [keyring]
+  secrets: [keyring, default.secret]
   read_only: true
   cap_drop: [ALL]
   security_opt: [no-new-privileges]
@@ -41,3 +42,5 @@ volumes:
 secrets:
   keyring:
     file: ./secrets/keyring
+  default.secret:
+    file: ./secrets/default.secret

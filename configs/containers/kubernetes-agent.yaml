@@ -1,33 +1,18 @@
-# An agent of the tenant `shop`, for the routers of kubernetes.yaml. Make the tenant's secret:
+# An agent of the tenant `default`, for the routers of kubernetes.yaml. It mounts the tenant's
+# secret. Name your image below, and start it in this folder:
 #
-#   head -c 32 /dev/urandom | base64 |
-#     kubectl create secret generic posthaste-tenants --from-file=shop=/dev/stdin
-#
-# Add these lines to router.ini in kubernetes.yaml, at the end of [port agents]. The routers then
-# refuse agents without a secret.
-#
-#   identity = token
-#   [tenant shop]
-#   secret_file = /run/secrets/tenants/shop
-#   capabilities = shop/*
-#
-# Name your image below. Then restart the routers and start the agent, in this folder:
-#
-#   kubectl apply --filename kubernetes.yaml
-#   kubectl rollout restart statefulset/posthaste
-#   kubectl rollout status statefulset/posthaste
 #   kubectl apply --filename kubernetes-agent.yaml
 #
 # When the pod runs, this prints HELLO:
 #
-#   kubectl exec shop-upper -- posthaste-agent --router posthaste \
-#     --secret-file /run/secrets/tenant/secret request shop/upper hello
+#   kubectl exec text-upper -- posthaste-agent --router posthaste \
+#     --secret-file /run/secrets/tenant/secret request text/upper hello
 apiVersion: v1
 kind: Pod
 metadata:
-  name: shop-upper
+  name: text-upper
   # Not the routers' label, since the NetworkPolicy opens the fabric to that.
-  labels: {app.kubernetes.io/name: shop-upper}
+  labels: {app.kubernetes.io/name: text-upper}
 spec:
   automountServiceAccountToken: false
   enableServiceLinks: false
@@ -42,7 +27,7 @@ spec:
       image: localhost/posthaste:latest
       imagePullPolicy: IfNotPresent
       command: [posthaste-agent, --router, posthaste, --secret-file, /run/secrets/tenant/secret]
-      args: [serve, shop/upper, --, tr, a-z, A-Z]
+      args: [serve, text/upper, --, tr, a-z, A-Z]
       resources:
         requests: {cpu: 50m, memory: 64Mi}
         limits: {memory: 128Mi}
@@ -57,5 +42,5 @@ spec:
     - name: tenant
       secret:
         secretName: posthaste-tenants
-        items: [{key: shop, path: secret}]  # the pod gets no secret of another tenant
+        items: [{key: default, path: secret}]  # the pod gets no secret of another tenant
         defaultMode: 288  # 0440

@@ -1,6 +1,6 @@
 # Two gates for the routers of kubernetes.yaml. They need a certificate: see
 # tools/docs/containers.md#a-gate-in-a-container.
-# Agents in the same namespace reach them at wss://posthaste-gate:4748.
+# Agents in the same namespace reach them at wss://posthaste-gate:4748, with the routers' secret.
 apiVersion: v1
 kind: Service
 metadata:
@@ -62,7 +62,7 @@ spec:
             - --router=posthaste-routers
             - --cert=/run/secrets/gate/tls.crt
             - --key=/run/secrets/gate/tls.key
-            # For the probes and Prometheus. It has no login, and /connections lists all clients.
+            # For the probes and Prometheus. Other pods get only /metrics, /livez and /readyz.
             - --http=:9748
           ports:
             - {name: wss, containerPort: 4748, protocol: TCP}

@@ -1,4 +1,5 @@
-# Three routers that form a cluster. They need a keyring: see tools/docs/containers.md#kubernetes.
+# Three routers that form a cluster. They need a keyring and the agents' secret: see
+# tools/docs/containers.md#kubernetes.
 # Agents in the same namespace reach a router by the name `posthaste-routers` or `posthaste`.
 apiVersion: v1
 kind: ConfigMap
@@ -11,6 +12,7 @@ data:
     [agents]
     agents_max = 30000
 
+    # Other pods get only /metrics, /livez and /readyz. kubectl port-forward shows the status page.
     [http]
     listen = 0.0.0.0:9747
 
@@ -21,6 +23,10 @@ data:
 
     [store]
     path = /var/lib/posthaste/store.db
+
+    # Agents need this secret: see kubernetes-agent.yaml.
+    [tenant default]
+    secret_file = /run/secrets/tenants/default
 
     [port agents]
     device = socket
@@ -177,12 +183,11 @@ spec:
           secret:
             secretName: posthaste-keyring
             defaultMode: 288  # 0440
-        # One key for each tenant: see kubernetes-agent.yaml.
+        # One key for each tenant.
         - name: tenants
           secret:
             secretName: posthaste-tenants
             defaultMode: 288
-            optional: true
         # It outlasts a restart of the container. Agents register again at a new pod.
         - name: store
           emptyDir: {}
