@@ -22,6 +22,8 @@ from small_system import InstalledSystem
 
 NAME = "localhost/posthaste:latest"
 USER_ID = 4747
+STATE = "/var/lib/posthaste"
+SECRET = f"{STATE}/default.secret"
 SECOND = 10**9  # the format counts nanoseconds
 PACKAGES = (*OWN_PACKAGES, "posthaste-gate", "posthaste-link", "libposthaste1")
 AUTHORITIES = "etc/ssl/certs/ca-certificates.crt"
@@ -54,7 +56,9 @@ def settings_of(version: str) -> dict[str, Any]:
     return {
         "User": f"{USER_ID}:{USER_ID}",
         "Entrypoint": ["posthaste"],
-        "Cmd": ["--listen", "0.0.0.0:4747"],
+        "Cmd": ["--listen", "0.0.0.0:4747", "--secret-file", SECRET],
+        # So each container can create and keep its secret, also if the root is read-only.
+        "Volumes": {STATE: {}},
         # Every engine lets every user write to /dev/shm, also if the root is read-only.
         "Env": ["PATH=/usr/bin", "LANG=C.UTF-8", "XDG_RUNTIME_DIR=/dev/shm"],
         "ExposedPorts": {"4747/udp": {}},

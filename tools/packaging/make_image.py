@@ -40,7 +40,8 @@ DPKG_OPTIONS = ("path-exclude=/usr/share/locale/*", "path-exclude=/usr/share/doc
                   for top in ("/lib", "/usr/lib") for folder in UNUSED_MODULES))
 # Files that tell of the machine that made the image, or that each machine must make for itself.
 PRIVATE_FILES = ("etc/*resolv.conf*", "etc/ssh/ssh_host_*", "run/**/*resolv*",
-                 "var/lib/dbus/machine-id", "var/lib/systemd/random-seed", "var/log/**/*")
+                 "var/lib/dbus/machine-id", "var/lib/posthaste/*", "var/lib/systemd/random-seed",
+                 "var/log/**/*")
 
 
 def own_packages(folder: pathlib.Path, names: Sequence[str] = OWN_PACKAGES) -> list[pathlib.Path]:

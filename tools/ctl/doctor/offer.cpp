@@ -5,6 +5,7 @@
 #include <format>
 #include <utility>
 
+#include "controlplane/config/access_defaults.h"
 #include "controlplane/config/config.h"
 #include "dataplane/ports/vdev.h"
 #include "tools/ctl/doctor/nic_guard.h"
@@ -131,6 +132,11 @@ std::optional<std::string> offer_ini(const Machine& machine) {
             ordered_core_list(cores),
             workers);
     }
+    ini += std::format(
+        "\n# Agents need a copy of this file. The router creates it at its first start.\n"
+        "[tenant {}]\nsecret_file = {}\n",
+        controlplane::kDefaultTenant,
+        controlplane::kDefaultSecretFile);
     for (std::size_t i = 0; i < count; ++i) {
         // The addresses are reserved for tests (RFC 2544), so no gateway of a site has them.
         ini += std::format(
