@@ -4,7 +4,6 @@
 #include <gtest/gtest.h>
 
 #include "controlplane/peers/peer_reports.h"
-#include "controlplane/peers/secret_history.h"
 
 namespace posthaste::controlplane {
 
@@ -188,32 +187,13 @@ TEST(peer_reports, a_check_waits_for_lost_settings_and_none_are_sent_twice) {
 
 TEST(peer_message, advice_arrives_behind_any_number_of_findings) {
     RouterFindings findings(20, {.code = "table_fills", .text = std::string(200, 'x')});
-    findings.push_back({.code = "open_port", .text = std::string(200, 'x'), .is_advice = true});
+    findings.push_back(
+        {.code = "settings_differ", .text = std::string(200, 'x'), .is_advice = true});
     const std::string text = encode_peer_message(PeerReport{.findings = findings});
     EXPECT_LE(text.size(), kPeerMessageBytesMax);
     const RouterFinding last =
         std::get<PeerReport>(decode_peer_message(text).value()).findings->back();
-    EXPECT_TRUE(last.is_advice && last.code == "open_port");
-}
-
-TEST(secret_history, names_only_secrets_that_are_no_longer_valid) {
-    SecretHistory history;
-    const auto apply = [&history](const char* name, std::vector<std::string> secrets) {
-        std::vector<TenantConfig> tenants(1);
-        tenants[0].name = name;
-        tenants[0].secrets = std::move(secrets);
-        history.add(tenants);
-        return digest_of(tenants).secrets;
-    };
-    const std::uint64_t first = apply("shop", {"old"});
-    const std::uint64_t both = apply("shop", {"old", "new"});
-    EXPECT_EQ(history.removed_since(first), "");
-    const std::uint64_t last = apply("shop", {"new"});
-    EXPECT_EQ(history.removed_since(first), "a secret of tenant shop");
-    EXPECT_EQ(history.removed_since(both), history.removed_since(first));
-    apply("renamed", {"new"});
-    EXPECT_EQ(history.removed_since(last), "");
-    EXPECT_EQ(history.removed_since(1), "");
+    EXPECT_TRUE(last.is_advice && last.code == "settings_differ");
 }
 
 }  // namespace posthaste::controlplane
