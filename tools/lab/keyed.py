@@ -90,6 +90,11 @@ class KeyedAgent(PatientAgent):
                 tries: int = 0) -> client.Message:
         if kind not in (client.REGISTER, client.DEREGISTER):
             return self.ask(self.tagged(self.control(kind, payload)))
+        return clock.wait_until(lambda: self._prove(kind, payload), HANG_SECONDS,
+                                "the router has checked its secrets", 0.05)
+
+    def _prove(self, kind: int, payload: bytes) -> client.Message | None:
+        """None: the router has just started, and accepts no token yet."""
         given = dict(client.decode_tlvs(self.ask(self.control(HELLO, bytes(60)).encode()).payload))
         tlvs, key = client.decode_tlvs(payload), given[44][-16:]
         if 45 in given:
@@ -97,7 +102,12 @@ class KeyedAgent(PatientAgent):
             shared = self.exchange.exchange(X25519PublicKey.from_public_bytes(given[45]))
             key = hmac.digest(shared, b"posthaste session" + self.id.bytes, "sha256")[:16]
         request = self.control(kind, client.encode_tlvs(tlvs))
-        answer = self.ask(self.prover.prove(request, given[44]))
+        try:
+            answer = self.ask(self.prover.prove(request, given[44]))
+        except client.Refused as refused:
+            if "checks its secrets" in refused.detail:
+                return None
+            raise
         assert answer.type == client.ACK, answer
         self.session_key, self.tags_messages = key, 45 in given
         return answer
