@@ -164,7 +164,7 @@ def test_input_that_waits_keeps_no_command_alive_after_its_caller(lab, laptop, h
     wait_until(lambda: not runs(command), what=provider.text)
 
 
-USUAL = {"HOME": "/home/ada", "LOGNAME": "ada", "PATH": os.defpath, "SHELL": "/bin/sh",
+USUAL = {"HOME": "/var/ada", "LOGNAME": "ada", "PATH": os.defpath, "SHELL": "/bin/sh",
          "TERM": "dumb", "USER": "ada"}
 
 
