@@ -68,6 +68,7 @@ int allow_ca_without_crl(int is_valid, X509_STORE_CTX* chain) {
     if (error == X509_V_ERR_UNABLE_TO_GET_CRL ||
         (lacks_issuer && std::ranges::contains(kCrlErrors, error))) {
         X509_STORE_CTX_set_error(chain, X509_V_OK);
+        ERR_clear_error();  // or the connection's next read would report it
         return 1;
     }
     return 0;

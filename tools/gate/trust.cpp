@@ -21,12 +21,6 @@ bool has_proxy_header(const char* head) {
         kNames, [head](const char* name) { return header_in(head, name).data() != nullptr; });
 }
 
-// Whether the owner of a web page cannot point this host name at the gate (DNS rebinding).
-bool is_safe_from_rebinding(std::string_view host, const Options& options) {
-    return !host.contains('.') || IpAddress::from_text(host) ||
-           (options.http && host == options.http->host);
-}
-
 }  // namespace
 
 // With --client-ca, the handshake has verified a certificate. A browser lends its certificate and
@@ -46,18 +40,20 @@ std::expected<void, std::string> check_http_access(const char* head,
                                                    std::string_view path,
                                                    const IpAddress& peer,
                                                    const Options& options) {
-    if (path == "/metrics" || path == "/livez" || path == "/readyz") {
+    if (path == "/metrics" || path == "/livez" || path == "/readyz" ||
+        is_in(options.http_allow_from, peer)) {
         return {};
     }
-    if (!is_in(options.http_allow_from, peer) && (!peer.is_loopback() || has_proxy_header(head))) {
+    if (!peer.is_loopback() || has_proxy_header(head)) {
         return std::unexpected(
             "other hosts and proxies may read only /metrics, /livez and /readyz; to allow more, "
             "start the gate with --http-allow-from " +
             peer.to_text());
     }
-    if (!is_safe_from_rebinding(host_in(header_in(head, "Host")), options)) {
-        return std::unexpected<std::string>(
-            "the Host header must be an IP address, a name without dots, or the name in --http");
+    // A web page can point its own name at loopback (DNS rebinding).
+    if (const std::string_view host = host_in(header_in(head, "Host"));
+        !host.empty() && host != "localhost" && !IpAddress::from_text(host)) {
+        return std::unexpected<std::string>("the Host header must be localhost or an IP address");
     }
     return {};
 }
