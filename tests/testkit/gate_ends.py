@@ -26,10 +26,10 @@ PROXY_VARIABLES = "https_proxy", "HTTPS_PROXY", "no_proxy", "NO_PROXY", "SSL_CER
 class GateHost:
     """`keys` are those of the router's port."""
 
-    def __init__(self, lab, extra=(), **keys):
+    def __init__(self, lab, extra=(), addresses=("127.0.0.1", OTHER_HOST), **keys):
         self.lab, self.space = lab, lab.namespace("host")
         self.space.address("lo", f"{OTHER_HOST}/32")
-        sections = [socket_port("edge", "edge", ["127.0.0.1", OTHER_HOST], **keys), *extra]
+        sections = [socket_port("edge", "edge", list(addresses), **keys), *extra]
         self.router = lab.router("r", sections, self.space).start()
         self.authority = Authority(lab.folder)
         self.certificate = self.authority.issue()

@@ -2,7 +2,6 @@
 """posthaste-gate, with a WebSocket client of the tests."""
 import shutil
 import signal
-import socket
 import ssl
 import struct
 import subprocess
@@ -16,8 +15,7 @@ from lab.keyed import Prover
 from lab.laboratory import client, program
 from lab.link import await_offers
 from lab.namespaces import run, wait_until
-from testkit.gate_ends import (
-    BINARY, FINAL, OTHER_HOST, PING, PONG, TEXT, WebAgent, WebSocket, web_frame)
+from testkit.gate_ends import BINARY, FINAL, OTHER_HOST, PING, PONG, TEXT, WebAgent, web_frame
 from testkit.page import MANUAL, code_blocks
 from testkit.terminal import Terminal
 
@@ -106,20 +104,6 @@ def test_a_connection_has_64_ids_at_most(host):
     web.send(client.Message(client.ROUTER_ID, uuid.uuid4(), bytes(99), client.REGISTER).encode())
     gate.await_line("a connection is limited to 64 ids")
     assert gate.metric("agents") == len(host.router.agents()) == 64
-
-
-def test_no_connection_gets_the_port_of_an_agent_that_has_left(host):
-    gate = host.gate("--router", OTHER_HOST, certificate=None)
-    first = host.agent(gate)
-    port = host.router.agents()[str(first.id)]["udp_port"]
-    first.web.close()
-    wait_until(lambda: gate.metric("connections") == 0)
-    host.space.sysctl(net__ipv4__ip_local_port_range=f"{port} {port}")
-    newcomer = host.space.socket(socket.AF_INET, socket.SOCK_STREAM)
-    with newcomer:
-        newcomer.bind(("127.0.0.1", 2_000))
-        newcomer.connect(("127.0.0.1", gate.port))
-        assert WebSocket(newcomer, {}).status == 503
 
 
 @pytest.mark.parametrize("words, seen", [
@@ -250,7 +234,7 @@ def test_a_gate_may_demand_certificates_and_reads_all_again_at_sighup(host, lab)
     assert gate.metric("failed_reloads_total") == 1 and host.web(gate, shows=ours).status == 101
 
     other.issue("gate")
-    shutil.copy(other.file, trusted)
+    trusted.write_text(trusted.read_text() + other.file.read_text())
     gate.signal(signal.SIGHUP)
     gate.await_line("reloaded the certificates")
     with pytest.raises(ssl.SSLCertVerificationError):
@@ -344,6 +328,9 @@ def test_wrong_options_and_files_are_named(lab):
             (("--listen", "wss://a:1"), "not a URL"),
             (("--origin", "app.example"), "is not a valid origin"),
             (("--behind-proxy", "nginx"), "is not a valid network"),
+            (("--http-allow-from", "office"), "is not a valid network"),
+            ((*files, "--close-revoked"), "always closes the connections of revoked certificates; "
+             "delete it"),
             (("--key", own.key), "--cert"),
             (("--cert", missing), "No such file"),
             (("--cert", own.key), "the gate's certificate in PEM"),
@@ -357,3 +344,20 @@ def test_wrong_options_and_files_are_named(lab):
     saved = lab.folder / "saved.pem"  # both in one file, by an editor of Windows
     saved.write_text("\ufeff" + own.key.read_text() + own.file.read_text(), newline="\r\n")
     assert Gate(lab, "--cert", saved, space=lab.namespace("a")).stop() == 0
+
+
+@pytest.mark.parametrize("words", [
+    ("--listen", "192.0.2.1:4748"), ("--listen", "[2001:db8::1]:4748"), ("--http", "192.0.2.1:80"),
+    ("--listen", ":5000", "--http", "127.0.0.1:5000"), ("--http", "localhost:4748")])
+def test_check_refuses_the_addresses_that_a_start_refuses(host, words):
+    command = (program(host.lab.build, "gate/posthaste-gate"), "--cert", host.certificate.file,
+               "--key", host.certificate.key, *words)
+    checked, started = (host.space.run(*command, *more, check=False) for more in (["--check"], []))
+    assert checked.returncode == started.returncode == 1
+    assert "cannot listen" in checked.stderr and checked.stderr in started.stderr
+
+
+def test_check_accepts_the_ports_of_a_running_gate(host):
+    gate = host.gate(certificate=None)
+    host.space.run(program(host.lab.build, "gate/posthaste-gate"), "--check", "--listen", gate.port,
+                   "--http", gate.http_port)

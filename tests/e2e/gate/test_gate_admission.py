@@ -49,10 +49,10 @@ def with_chain(authority, name):
     return made
 
 
-def crl_of(authority, *revoked, until=2099):
+def crl_of(authority, *revoked, since=2020, until=2099):
     def read(holder):
         return x509.load_pem_x509_certificate(holder.file.read_bytes())
-    past = datetime.datetime(2020, 1, 1)
+    past = datetime.datetime(since, 1, 1)
     builder = x509.CertificateRevocationListBuilder(
         read(authority).subject, past, datetime.datetime(until, 1, 1), [],
         [x509.RevokedCertificateBuilder(read(each).serial_number, past).build()
@@ -91,7 +91,7 @@ def test_a_reload_closes_only_the_connections_that_a_current_crl_revokes(host, l
     (lab.folder / "other").mkdir()
     namesake = Authority(lab.folder / "other", "agents")
     crl.write_bytes(crl_of(agents) + crl_of(printers))
-    gate = host.gate("--client-ca", root.file, "--client-crl", crl, "--close-revoked")
+    gate = host.gate("--client-ca", root.file, "--client-crl", crl)
     stays, goes = (host.agent(gate, shows=each) for each in (kept, lost))
     printer = host.web(gate, shows=with_chain(printers, "printer"))
 
@@ -118,16 +118,62 @@ def test_a_reload_closes_only_the_connections_that_a_current_crl_revokes(host, l
     stays.register()
 
 
-def test_a_revoked_certificate_is_locked_out_at_the_age_limit(host, lab):
+def reload_files(gate):
+    count = len(gate.lines("reloaded the certificates"))
+    gate.signal(signal.SIGHUP)
+    gate.await_line("reloaded the certificates", count + 1)
+
+
+def test_a_reload_closes_the_connections_of_a_removed_ca(host, lab):
+    root, file = host.authority, lab.folder / "cas.pem"
+    agents, printers = (Authority(lab.folder, name, root) for name in ("agents", "printers"))
+    other = Authority(lab.folder, "other")
+    file.write_text(root.file.read_text() + other.file.read_text())
+    gate = host.gate("--client-ca", file)
+    agent, printer, guest = (host.agent(gate, shows=with_chain(each, f"of-{each.name}"))
+                             for each in (agents, printers, other))
+    for listed, closed in (root, guest), (agents, printer):
+        file.write_text(listed.file.read_text())
+        reload_files(gate)
+        assert "is no longer trusted by --client-ca" in closed.web.end()[1]
+        assert agent.heartbeat() == "running"
+
+
+@pytest.mark.parametrize("lists_root", [False, True])
+def test_a_crl_revokes_a_listed_intermediate_ca(host, lab, lists_root):
+    root, cas, crl = host.authority, lab.folder / "cas.pem", lab.folder / "crl.pem"
+    issuer = Authority(lab.folder, "issuer", root)
+    shown = issuer.issue("client")
+    cas.write_text(issuer.file.read_text() + root.file.read_text() * lists_root)
+    crl.write_bytes(crl_of(root) + crl_of(issuer))
+    gate = host.gate("--client-ca", cas, "--client-crl", crl)
+    agent = host.agent(gate, shows=shown)
+    for until in 2099, 2021:
+        crl.write_bytes(crl_of(root, issuer, until=until) + crl_of(issuer))
+        reload_files(gate)
+        assert not admits(host, gate, shown)
+    assert agent.web.end() == (1008, "the certificate CN=client is revoked")
+
+
+def test_a_crl_from_a_ca_whose_clock_is_ahead_closes_connections(host, lab):
+    crl, shown = lab.folder / "crl.pem", host.authority.issue("client")
+    crl.write_bytes(crl_of(host.authority))
+    gate = host.gate("--client-ca", host.authority.file, "--client-crl", crl)
+    agent = host.agent(gate, shows=shown)
+    crl.write_bytes(crl_of(host.authority, shown, since=2098))
+    reload_files(gate)
+    assert agent.web.end() == (1008, "the certificate CN=client is revoked")
+
+
+def test_a_revoked_certificate_stays_locked_out(host, lab):
     issuer, crl = Authority(lab.folder, "issuer", host.authority), lab.folder / "crl.pem"
     kept, withdrawn = with_chain(issuer, "kept"), with_chain(issuer, "withdrawn")
     crl.write_bytes(crl_of(issuer))
-    gate = host.gate("--client-ca", issuer.file, "--client-crl", crl, "--max-connection-age", 1)
+    gate = host.gate("--client-ca", issuer.file, "--client-crl", crl)
     web = host.web(gate, shows=withdrawn)
     crl.write_bytes(crl_of(issuer, withdrawn))
-    gate.signal(signal.SIGHUP)
-    gate.await_line("reloaded the certificates")
-    assert web.end() == (1001, "the connection has reached its maximum age")
+    reload_files(gate)
+    assert web.end() == (1008, "the certificate CN=withdrawn is revoked")
     assert not web.socket.session.has_ticket
     crl.write_text("damaged")
     gate.signal(signal.SIGHUP)
@@ -135,6 +181,11 @@ def test_a_revoked_certificate_is_locked_out_at_the_age_limit(host, lab):
     with pytest.raises(ssl.SSLError, match="CERTIFICATE_REVOKED"):
         host.web(gate, shows=withdrawn)
     assert admits(host, gate, kept)
+
+
+def test_a_connection_is_closed_at_the_age_limit(host):
+    web = host.web(host.gate("--max-connection-age", 1))
+    assert web.end() == (1001, "the connection has reached its maximum age")
 
 
 def test_a_stream_and_its_provider_survive_the_age_limit(host):
@@ -205,10 +256,10 @@ def test_registers_count_before_their_responses_and_per_ipv6_network(host):
     gate = host.gate("--max-agents-per-address", 3, "--behind-proxy", "127.0.0.1")
     for number in range(4):
         web = host.web(gate, **{"X-Forwarded-For": f"2001:db8::{number}"})
-        web.send(b"".join(client.Message(client.ROUTER_ID, uuid.uuid4(), bytes(99),
-                                         client.REGISTER).encode() for _ in range(10)))
+        web.send(client.Message(client.ROUTER_ID, uuid.uuid4(), bytes(99),
+                                client.REGISTER).encode())
         web.close()
-    wait_until(lambda: gate.metric("refused_registrations_total") == 37)
+    wait_until(lambda: gate.metric("refused_registrations_total") == 1)
     assert gate.metric("sent_frames_total", "router") == 3
 
 

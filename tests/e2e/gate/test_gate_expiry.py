@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Expiry of the gate's certificates and CRLs: warnings, readiness, metrics and alerts."""
 import datetime
+import os
 import re
 import signal
 import ssl
@@ -19,6 +20,23 @@ ALERTS = ROOT / "configs/monitoring/gate-alerts.yml"
 DAY = 86_400
 PERIODS = {"valid": (1_600_000_000, 4_000_000_000), "expired": (1_500_000_000, 1_700_000_000),
            "early": (3_900_000_000, 4_100_000_000)}
+# time() returns the number in a file, unless that is 0.
+STEPPING_CLOCK = """
+#include <stdio.h>
+#include <time.h>
+time_t time(time_t* copy) {
+    long stepped = 0;
+    struct timespec now;
+    FILE* file = fopen(TIME_FILE, "r");
+    if (fscanf(file, "%ld", &stepped) != 1 || stepped == 0) {
+        clock_gettime(CLOCK_REALTIME, &now);
+        stepped = now.tv_sec;
+    }
+    fclose(file);
+    return copy ? *copy = stepped : stepped;
+}
+"""
+SANITIZER_OPTIONS = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
 
 
 def read(holder):
@@ -115,6 +133,35 @@ def test_a_crl_expires_while_the_gate_runs_until_a_reload(host, lab):
     gate.await_line("reloaded the certificates")
     assert readiness(gate)[0] == 200 and admits(host, gate, client)
     assert gate.metric("tls_expiry_timestamp_seconds", "client_crl") == PERIODS["valid"][1]
+
+
+def test_an_expiry_in_the_chain_closes_the_connection_after_a_clock_step(host, lab):
+    now, stepped, library = int(clock.unix_time()), lab.folder / "time", lab.folder / "clock.so"
+    run("cc", "-shared", "-fPIC", f'-DTIME_FILE="{stepped}"', "-xc", "-", "-o", library,
+        input=STEPPING_CLOCK)
+    root, renewed, lapsing = (Authority(lab.folder, name) for name in ("root", "renewed", "old"))
+    middle = Authority(lab.folder, "middle", root)
+    shown = {name: issuer.issue(f"of-{name}") for name, issuer in
+             dict(leaf=root, middle=middle, root=lapsing, renewed=renewed, lasting=root).items()}
+    shown["leaf"].file.write_bytes(reissued(shown["leaf"], (0, now + DAY), root))
+    shown["middle"].file.write_bytes(shown["middle"].file.read_bytes()
+                                     + reissued(middle, (0, now + 2 * DAY), root))
+    cas = lab.folder / "cas.pem"
+    cas.write_bytes(root.file.read_bytes() + reissued(lapsing, (0, now + 3 * DAY))
+                    + reissued(renewed, (0, now + DAY)))
+    stepped.write_text("0")
+    gate = host.gate("--client-ca", cas, prefix=(
+        "env", f"LD_PRELOAD={library}", f"ASAN_OPTIONS={SANITIZER_OPTIONS}"))
+    agents = {name: host.agent(gate, shows=each) for name, each in shown.items()}
+    cas.write_bytes(cas.read_bytes() + renewed.file.read_bytes())
+    gate.signal(signal.SIGHUP)
+    gate.await_line("reloaded the certificates")
+    for days, name in enumerate(("leaf", "middle", "root"), 1):
+        stepped.write_text(str(now + days * DAY))
+        assert agents.pop(name).web.end() == (
+            1008, f"the certificate CN=of-{name} or one of its CAs has expired")
+        assert all(each.heartbeat() == "running" for each in agents.values())
+    assert gate.metric("refused_total", "certificate_expired") == 3
 
 
 @pytest.mark.slow
