@@ -2,6 +2,7 @@
 #include "routing/rib/rib.h"
 
 #include <algorithm>
+#include <ranges>
 #include <string_view>
 #include <utility>
 
@@ -176,6 +177,7 @@ Rib::Outcome Rib::renew(AgentRecord& record, Registration&& wanted, std::uint64_
     leases_.start(record, granted_lease_ms(limits_, record.registration), now_ms);
     if (moved) {
         note_move(record, left, now_ms);
+        vacated_.add(left, held.agent);
     }
     const bool judged = judge(record, now_ms);
     if (moved || restated || reoffered || rekeyed || judged) {
@@ -202,9 +204,6 @@ void Rib::replace_registration(AgentRecord& record, Registration&& wanted) {
     wanted.moves = held.moves;
     wanted.since = held.since;
     wanted.unknown_until_ms = held.unknown_until_ms;
-    if (held.endpoint != wanted.endpoint) {
-        vacated_.add(held.endpoint, held.agent);
-    }
     endpoints_.remove(record);
     held = std::move(wanted);
     endpoints_.add(record);
@@ -483,10 +482,8 @@ const SharedTable* Rib::offer_table(Shared table) const {
 }
 
 void Rib::share_among(std::span<const std::uint64_t> tenants) {
-    std::vector<TenantSlot> slots;
-    for (const std::uint64_t tenant : tenants) {
-        slots.push_back(tenant_slots_.slot_of(tenant));
-    }
+    const auto slot_of = [this](std::uint64_t tenant) { return tenant_slots_.slot_of(tenant); };
+    const auto slots = std::ranges::to<std::vector>(std::views::transform(tenants, slot_of));
     tenants_.set_members(slots);
     names_.table_of(OfferKind::name).tenants().set_members(slots);
     names_.table_of(OfferKind::glob).tenants().set_members(slots);
