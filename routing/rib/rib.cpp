@@ -191,10 +191,8 @@ Rib::Outcome Rib::renew(AgentRecord& record, Registration&& wanted, std::uint64_
     } else if (changed) {
         note_update(record, ClaimUpdate::changed);
     }
-    if (moved) {
-        return RegisterOutcome::moved;
-    }
-    return changed ? RegisterOutcome::changed : RegisterOutcome::refreshed;
+    const auto in_place = changed ? RegisterOutcome::changed : RegisterOutcome::refreshed;
+    return moved ? RegisterOutcome::moved : in_place;
 }
 
 void Rib::replace_registration(AgentRecord& record, Registration&& wanted) {
