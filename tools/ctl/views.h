@@ -18,7 +18,6 @@ struct View {
     std::string_view details{};  // key of a table in each row; --wide prints these tables last
     std::string_view sort_by{};  // numeric column: highest first, rows without a value last
 };
-};
 
 // The view of the command that `words` begins with; empty if there is none.
 [[nodiscard]] View view_of(std::span<const std::string> words);
