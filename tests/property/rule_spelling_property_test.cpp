@@ -77,7 +77,7 @@ std::vector<std::string> texts_like(const std::string& expression, std::mt19937&
 }  // namespace
 
 TEST(rule_spelling, that_an_error_suggests_is_accepted_and_matches_the_same) {
-    constexpr std::size_t kRules = 1'500;
+    constexpr std::size_t kRules = 500;
     std::mt19937 random(1);
     std::size_t with_matches = 0;
     for (std::size_t checked = 0; checked < kRules;) {

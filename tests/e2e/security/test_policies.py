@@ -24,12 +24,14 @@ SCANNER = uuid.uuid5(client.NAMESPACE, "laboratory/scanner")
 @pytest.fixture(name="policies")
 def policies_of_west(network):
     """A function that gives west other policies, [(name, {key: value})], and returns what `show
-    policies` says after the reload, which may be refused. When the test ends there are none."""
+    policies` says after the reload, which may be refused. The action is count unless given. When the
+    test ends there are none."""
     before = network.west.sections
 
     def use(*policies, limits=None):
         network.west.configure([*before, *([("policies", limits)] if limits else []),
-                                *((f"policy {name}", keys) for name, keys in policies)])
+                                *((f"policy {name}", {"action": "count", **keys})
+                                  for name, keys in policies)])
         with contextlib.suppress(AdminError):
             network.west.command("reload")
         return settled(network.west)
@@ -260,7 +262,7 @@ def test_reloads_under_load_lose_nothing(network, policies, tmp_path):
             rules.write_text("".join(f"word{changes}x{rule}[0-9]{{2,9}}\n" for rule in range(100)))
             network.west.configure([*network.west.sections[:-1 if changes else None],
                                     ("policy load", {"rules": rules, "expression": "number",
-                                                     "depth": 100 + changes})])
+                                                     "action": "count", "depth": 100 + changes})])
             network.west.command("reload")
             changes += 1
         if number % 40 == 39:  # at most so many are under way
@@ -283,7 +285,8 @@ def test_control_traffic_goes_on_while_rules_are_compiled(network, policies, tmp
     rules.write_text("".join(f"(ab|c{rule}d).{{1,40}}[e-g]{{3,30}}h{rule}\n"
                              for rule in range(1500)))
     agent = network.registered("a1")
-    network.west.configure([*network.west.sections, ("policy many", {"rules": rules})])
+    network.west.configure([*network.west.sections,
+                            ("policy many", {"rules": rules, "action": "count"})])
     network.west.signal(signal.SIGHUP)
     wait_until(lambda: network.west.command("show", "policies")["state"] == "compiling", 5.0,
                "the reload begins")
@@ -303,7 +306,8 @@ def test_a_reload_is_answered_when_the_rules_are_compiled(network, policies, tmp
     rules.write_text("".join(f"(ab|c{rule}d).{{1,40}}[e-g]{{3,30}}h{rule}\n"
                              for rule in range(1500)))
     policies()
-    network.west.configure([*network.west.sections, ("policy many", {"rules": rules})])
+    network.west.configure([*network.west.sections,
+                            ("policy many", {"rules": rules, "action": "count"})])
     reload = [str(program(build, "posthastectl")), "--socket", str(network.west.socket), "reload"]
     with subprocess.Popen(reload, stderr=subprocess.PIPE, text=True) as first:
         wait_until(lambda: network.west.command("show", "policies")["state"] == "compiling", 5.0,
@@ -392,6 +396,16 @@ def test_bombs_leave_leases_and_operators_alone(network, policies, build, tmp_pa
     wait_until(lambda: (bombs := row(network.west, "bombs"))["acted"] == bombs["matched"])
 
 
+def test_a_mirror_does_not_overrule_a_drop_of_the_same_priority(network, policies):
+    policies(("watch", {"expression": "secret", "action": "mirror", "mirror_port": "fabric"}),
+             ("stop", {"expression": "secret", "action": "drop"}))
+    sender, receiver = network.registered("a1"), network.registered("a2")
+    sender.send(receiver.id, b"a secret")
+    wait_until(lambda: row(network.west, "stop")["matched"] == 1)
+    sender.send(receiver.id, b"harmless")
+    assert receiver.receive().payload == b"harmless"
+
+
 def test_what_cannot_be_compiled_leaves_what_runs(network, policies):
     policies(("good", {"expression": "stop this", "action": "drop"}))
     failed = policies(("good", {"expression": "stop this", "action": "drop"}),
@@ -429,7 +443,7 @@ def test_check_and_start_refuse_a_bad_rule(network, build, tmp_path, expression,
     rules.write_text(f"# one is bad\nfine\n{expression}\n")
     router = network.lab.router("bad", [
         ("port null", {"device": "net_null0", "addresses": "10.9.9.1/24"}),
-        ("policy p", {"rules": rules})])
+        ("policy p", {"rules": rules, "action": "drop"})])
     network.lab.routers.remove(router)
     expected = f"{rules}:3: [policy p] expression = {expression}: {why}\n"
     checked = router.run("--check")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Rules that do not match what they appear to match cause a warning with FILE:LINE."""
+"""Rules that do not match what they appear to match are refused with FILE:LINE."""
 import json
 import re
 
@@ -7,16 +7,19 @@ import pytest
 
 from lab.laboratory import ROOT, program
 from lab.namespaces import run
-from lab.router import Router
+from lab.router import AdminError, Router
 
 EXAMPLE = (ROOT / "configs/secrets.rules").read_text(encoding="utf-8")
 # One text for each rule of the example.
 SECRETS = ('-----BEGIN RSA PRIVATE KEY----- AKIAIOSFODNN7EXAMPLE {"Password": "x"} '
            "Internal use only #do-not-share")
-WARNINGS_MAX = 50
-WARNING = re.compile(r"^.*\.rules:(\d+): warning: (.*)$", re.M)
+ERRORS_MAX = 20
+AS_WRITTEN = "(?#as written)"
+# The line number, and the text with its indented lines.
+ERROR = re.compile(r"^.*\.rules:(\d+): (.*(?:\n  .*)*)$", re.M)
+EXACT = re.compile(r"^  to keep its meaning: (.*)$", re.M)
 
-# By a phrase of the warning: rules that match their own text, or (rule, a text that it matches).
+# By a phrase of the error: rules that match their own text, or (rule, a text that it matches).
 MISTAKES: dict[str, list[str | tuple[str, str]]] = {
     "the comment is part": [
         "secret # old", "secret #old", "secret# old", "secret // old", "secret// old",
@@ -107,13 +110,14 @@ class Site:
         self.write(content)
         return self.router.run(*options, "--check")
 
-    def warnings(self, rules):
-        """The warning of each rule that has one, by its index."""
+    def errors(self, rules):
+        """The error of each rule that has one, by its index."""
         found = {}
-        for first in range(0, len(rules), WARNINGS_MAX):
-            checked = self.check("\n".join(["#", *rules[first:first + WARNINGS_MAX]]))
-            assert checked.returncode == 0, checked.stderr
-            found |= {first + int(line) - 2: text for line, text in WARNING.findall(checked.stderr)}
+        for first in range(0, len(rules), ERRORS_MAX):
+            checked = self.check("\n".join(["#", *rules[first:first + ERRORS_MAX]]))
+            errors = {first + int(line) - 2: text for line, text in ERROR.findall(checked.stderr)}
+            assert checked.returncode == (2 if errors else 0), checked.stderr
+            found |= errors
         return found
 
     def start(self, content):
@@ -130,7 +134,8 @@ class Site:
     def policy_test(self, payload, *options):
         message = self.file.with_name("message")
         message.write_bytes(payload.encode())
-        return run(self.ctl, "--socket", self.router.socket, *options, "policy", "test", message)
+        return run(self.ctl, "--socket", self.router.socket, *options, "policy", "test", message,
+                   check=False)
 
     def matched_lines(self, payload):
         matches = json.loads(self.policy_test(payload, "--json").stdout)["matches"]
@@ -138,50 +143,35 @@ class Site:
 
 
 def mistakes_for(flags):
-    """(phrase of the warning, rule, a text that the rule matches)"""
+    """(phrase of the error, rule, a text that the rule matches)"""
     table = MISTAKES if flags else MISTAKES | WITHOUT_UTF8
     return [(phrase, *((case, case) if isinstance(case, str) else case))
             for phrase, cases in table.items() for case in cases]
 
 
-def with_suggested_escapes(site, rules):
-    """Follows the warnings until there are none."""
-    rules = list(rules)
-    for _ in range(10):
-        warnings = site.warnings(rules)
-        if not warnings:
-            return rules
-        for index, text in warnings.items():
-            advice = re.search(r"character (\d+): .* If it is intended, write (.+) there$", text)
-            assert advice, text
-            at = int(advice[1]) - 1
-            end = at + (2 if rules[index][at] == "\\" else 1)
-            rules[index] = rules[index][:at] + advice[2] + rules[index][end:]
-    raise AssertionError(f"the escapes do not end the warnings: {warnings}")
-
-
 @pytest.mark.parametrize("flags", [None, "utf8"])
-def test_each_mistake_is_named_with_its_line(lab, build, flags):
+def test_each_mistake_is_refused_with_its_line(lab, build, flags):
     cases = mistakes_for(flags)
-    warnings = Site(lab, build, flags).warnings([rule for _, rule, _ in cases])
-    assert not [(rule, warnings.get(index)) for index, (phrase, rule, _) in enumerate(cases)
-                if phrase not in warnings.get(index, "")]
-    assert all(text.isascii() and text.isprintable() for text in warnings.values())
+    errors = Site(lab, build, flags).errors([rule for _, rule, _ in cases])
+    assert not [(rule, errors.get(index)) for index, (phrase, rule, _) in enumerate(cases)
+                if phrase not in errors.get(index, "")]
+    assert all(text.replace("\n", "").isprintable() for text in errors.values())
 
 
-def test_ordinary_rules_cause_no_warning(lab, build):
-    assert Site(lab, build).warnings(ORDINARY) == {}
+def test_ordinary_rules_are_accepted(lab, build):
+    assert Site(lab, build).errors(ORDINARY) == {}
     need_utf8 = [rule for cases in WITHOUT_UTF8.values() for rule, _ in cases]
-    assert Site(lab, build, "utf8").warnings([*ORDINARY, *need_utf8, "x[\"“”]y"]) == {}
+    assert Site(lab, build, "utf8").errors([*ORDINARY, *need_utf8, "x[\"“”]y"]) == {}
 
 
 @pytest.mark.parametrize("flags", [None, "utf8"])
-def test_a_suggested_escape_is_silent_and_matches_the_same(lab, build, flags):
+def test_the_suggested_spelling_is_accepted_and_matches_the_same(lab, build, flags):
     cases = mistakes_for(flags)
     rules = [rule for _, rule, _ in cases]
-    escaped = with_suggested_escapes(Site(lab, build, flags), rules)
     site = Site(lab, build, flags)
-    site.start("\n".join(["#", *rules, *escaped]))
+    escaped = [EXACT.findall(text)[0] for _, text in sorted(site.errors(rules).items())]
+    assert not [rule for rule in escaped if rule.startswith(AS_WRITTEN)]
+    site.start("\n".join(["#", *(AS_WRITTEN + rule for rule in rules), *escaped]))
     for part in (slice(None), slice(0, None, 2), slice(1, None, 2)):
         indices = range(len(cases))[part]
         lines = site.matched_lines("\n".join(cases[index][2] for index in indices))
@@ -189,6 +179,13 @@ def test_a_suggested_escape_is_silent_and_matches_the_same(lab, build, flags):
         as_escaped = {line - 2 - len(cases) for line in lines if line - 2 >= len(cases)}
         assert as_typed == as_escaped
         assert not [rules[index] for index in indices if index not in as_typed]
+
+
+def test_a_rule_without_room_for_escapes_can_still_be_written(lab, build):
+    longest = "a" * 511 + ","
+    site = Site(lab, build)
+    site.start(EXACT.findall(site.errors([longest])[0])[0])
+    assert site.matched_lines(longest) == [1] and site.matched_lines(longest[:-1]) == []
 
 
 def each_line(change):
@@ -214,13 +211,13 @@ def line_of(text):
     return EXAMPLE[:EXAMPLE.index(text)].count("\n") + 1
 
 
-def replaced(old, new, phrase, status=0, encoding="utf-8"):
+def replaced(old, new, phrase, encoding="utf-8"):
     """A case in which the example has `new` for `old`."""
     content = EXAMPLE.replace(old, new).encode(encoding)
-    return pytest.param(content, status, f"secrets.rules:{line_of(old)}: ", phrase, id=phrase)
+    return pytest.param(content, f"secrets.rules:{line_of(old)}: ", phrase, id=phrase)
 
 
-@pytest.mark.parametrize("content, status, where, phrase", [
+@pytest.mark.parametrize("content, where, phrase", [
     replaced("internal use", "internal\u00a0use", "no-break space"),
     replaced("# An AWS", "\u00a0\u00a0# An AWS", "no-break space"),
     replaced('"password"', "\u201cpassword\u201d", "typographic quote"),
@@ -232,61 +229,73 @@ def replaced(old, new, phrase, status=0, encoding="utf-8"):
     replaced("key id\n", "key id\u2028", "U+2028 does not end the line"),
     replaced("key id\n", "key id\ufeff", "U+FEFF does not end the line"),
     replaced(r"\#do-not-share", "#[a-z]+-only", "# makes it a comment"),
-    replaced("(?i)internal use only", "/^internal use only/i", "the delimiters", 2),
-    replaced("use only", "use only\t# from legal", "write a tab as", 2),
-    replaced("use only", "use only\x1b[0m", "without control characters", 2),
-    replaced("internal use", "internal\u00a0use", "saved as UTF-8", 2, "cp1252"),
-    replaced("(?i)internal", "[:alpha:]internal", "only supported inside a class", 2),
-    pytest.param(EXAMPLE.encode("utf-16"), 2, "secrets.rules:1: ", "not printable UTF-8",
+    replaced("(?i)internal use only", "/^internal use only/i", "the delimiters"),
+    replaced("use only", "use only\t# from legal", "write a tab as"),
+    replaced("use only", "use only\x1b[0m", "without control characters"),
+    replaced("internal use", "internal\u00a0use", "saved as UTF-8", "cp1252"),
+    replaced("(?i)internal", "[:alpha:]internal", "only supported inside a class"),
+    pytest.param(EXAMPLE.encode("utf-16"), "secrets.rules:1: ", "not printable UTF-8",
                  id="UTF-16"),
-    pytest.param(EXAMPLE.encode("utf-16-be"), 2, "secrets.rules:1: ", "not printable UTF-8",
+    pytest.param(EXAMPLE.encode("utf-16-be"), "secrets.rules:1: ", "not printable UTF-8",
                  id="UTF-16BE"),
-    pytest.param(EXAMPLE.replace("\n", " "), 2, "secrets.rules: ", "no rule", id="one line"),
+    pytest.param(EXAMPLE.replace("\n", " "), "secrets.rules: ", "no rule", id="one line"),
+    pytest.param("", "secrets.rules: ", "no rule", id="empty"),
 ])
-def test_a_damaged_example_is_reported_with_the_cause(lab, build, content, status, where, phrase):
+def test_a_damaged_example_is_refused_with_the_cause(lab, build, content, where, phrase):
     checked = Site(lab, build).check(content)
-    assert checked.returncode == status
+    assert checked.returncode == 2
     assert [line for line in checked.stderr.splitlines() if where in line and phrase in line], (
         checked.stderr)
     assert checked.stderr.replace("\n", "").isprintable()
 
 
-@pytest.mark.parametrize("options", [["--elsewhere"], ["--strict"]], ids=" ".join)
-def test_a_warning_does_not_change_the_exit_status(lab, build, options):
-    checked = Site(lab, build).check("secret # old\n", *options)
-    assert checked.returncode == 0 and ": ok" in checked.stdout
-    assert [line for line, _ in WARNING.findall(checked.stderr)] == ["1"]
+@pytest.mark.parametrize("options", [[], ["--check"], ["--elsewhere", "--check"]], ids=" ".join)
+def test_a_mistake_stops_a_start_and_a_check(lab, build, options):
+    site = Site(lab, build)
+    site.router.namespace = lab.namespace("box")
+    site.write("secret # old\n")
+    ended = site.router.run(*options)
+    assert ended.returncode == 2 and f"{site.file}:1: [policy secrets] " in ended.stderr
+    assert "probably meant: secret\n" in ended.stderr
+    assert "to keep its meaning: secret \\# old\n" in ended.stderr
 
 
-def test_an_expression_in_the_ini_file_is_examined_too(lab, build):
-    router = Site(lab, build).router
-    router.configure([*router.sections[:-1], ("policy one", {"expression": "/secret/i"})])
-    line = router.ini.read_text().splitlines().index("expression = /secret/i") + 1
+@pytest.mark.parametrize("typed, text", [("/secret/i", "/secret/i"), ('\'"secret"\'', '"secret"'),
+                                         ('"secret # old"', "secret # old")])
+def test_an_expression_in_the_ini_file_is_examined_too(lab, build, typed, text):
+    site = Site(lab, build).start("other")
+    router, before = site.router, site.router.ini.read_text()
+
+    def write(value):
+        router.ini.write_text(f"{before}\n[policy one]\naction = drop\nexpression = {value}\n")
+    write(typed)
+    line = len(router.ini.read_text().splitlines())
     checked = router.run("--check")
-    assert checked.returncode == 0
-    assert f"{router.ini}:{line}: warning: [policy one] character 1: the delim" in checked.stderr
+    assert checked.returncode == 2
+    assert f"{router.ini}:{line}: [policy one] character " in checked.stderr
+    write(typed.replace(text, EXACT.findall(checked.stderr)[0]))
+    router.command("reload")
+    assert site.matched_lines(text) == [line] and site.matched_lines("secret") == []
 
 
-def test_the_log_and_policy_test_follow_each_reload(lab, build):
-    site = Site(lab, build).start("first\nsecret # old\n")
-    site.router.await_logged(f"warning {site.file}:2: [policy secrets] character 8: the comment")
-    tested = site.policy_test("secret")
-    assert WARNING.findall(tested.stderr)[0][0] == "2" and "warning" not in tested.stdout.lower()
-    as_json = site.policy_test("secret", "--json")
-    warning, = json.loads(as_json.stdout)["warnings"]
-    assert f"{warning['where']}: warning: {warning['text']}\n" == tested.stderr
-    assert as_json.stderr == ""
-
-    site.reload("first\nsecret # old\n#[0-9a-f]{6}\n")  # the rules stay the same
-    site.router.await_logged(f"warning {site.file}:3: [policy secrets] the line looks like a rule")
-    assert [line for line, _ in WARNING.findall(site.policy_test("secret").stderr)] == ["2", "3"]
-
+def test_a_refused_reload_keeps_the_policies_and_fails_policy_test(lab, build):
+    site = Site(lab, build).start("secret\n")
+    for content, error in (("first\nsecret # old\n", "character 8: the comment"),
+                           ("secret\n#[0-9a-f]{6}\n", "the line looks like a rule")):
+        error = f"{site.file}:2: [policy secrets] {error}"
+        with pytest.raises(AdminError) as refusal:
+            site.reload(content)
+        assert refusal.value.details[0].startswith(error)
+        site.router.await_logged(error)
+        rule, = site.router.command("show", "policy", "secrets")["rules"]
+        assert rule["rule"] == "secret"
+        tested = site.policy_test("secret")
+        assert tested.returncode != 0 and error in tested.stderr and not tested.stdout
     site.reload("first\nsecret\n# [0-9a-f]{6}\n")
-    assert site.policy_test("secret").stderr == ""
+    assert site.matched_lines("secret") == [2]
 
 
-def test_thousands_of_mistakes_do_not_flood_the_log(lab, build):
-    site = Site(lab, build).start("secret\n" + "#[0-9]\n" * 100_000)
-    site.router.await_logged(f"{site.file}:{WARNINGS_MAX + 2}: [policies] warnings left out from "
-                             f"this line on: {100_000 - WARNINGS_MAX};")
-    assert site.router.log_text().count("secrets.rules:") == WARNINGS_MAX + 1
+def test_thousands_of_mistakes_do_not_flood_the_output(lab, build):
+    errors = Site(lab, build).check("secret\n" + "#[0-9]\n" * 100_000).stderr
+    assert errors.count("secrets.rules:") == ERRORS_MAX
+    assert f"and {100_000 - ERRORS_MAX} more errors" in errors
