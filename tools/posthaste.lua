@@ -100,6 +100,10 @@ local f = {
     taken = ProtoField.bool("posthaste.flags.taken", "Taken", 16, nil, 2048),
     complete = ProtoField.bool("posthaste.flags.complete", "Complete list", 16, nil, 32768),
     final = ProtoField.bool("posthaste.flags.final", "Final", 16, nil, 32768),
+    offers_sharing = ProtoField.bool("posthaste.flags.offers_sharing", "Offers shared datagrams", 16, nil, 512),
+    through_gate = ProtoField.bool("posthaste.flags.through_gate", "Through a gate", 16, nil, 1024),
+    trusted_client = ProtoField.bool("posthaste.flags.trusted_client", "Trusted client", 16, nil, 2048),
+    new_socket = ProtoField.bool("posthaste.flags.new_socket", "New socket", 16, nil, 32768),
     payload_bytes = ProtoField.uint16("posthaste.payload_bytes", "Payload length"),
     lifetime = ProtoField.uint32("posthaste.lifetime_ms", "Lifetime, ms"),
     destination = ProtoField.guid("posthaste.destination", "Destination"),
@@ -341,9 +345,11 @@ local function add_tlvs(bytes, tree, told)
     end
 end
 
--- The bits above "extended" have other meanings in query replies and errors.
+-- The bits above "extended" have other meanings in registers, query replies and errors.
 local message_flags = { "repeated", "probe", "headers", "attempt", "part" }
 local answer_flags = { "unreachable", "unsettled", "taken", "attempt", "final" }
+local register_flags = { "offers_sharing", "through_gate", "trusted_client", "new_socket" }
+local flags_by_kind = { [16] = register_flags, [20] = answer_flags, [22] = answer_flags }
 
 local function add_fixed(buffer, tree, kind)
     tree:add(f.magic, buffer(0, 2))
@@ -366,7 +372,7 @@ local function add_fixed(buffer, tree, kind)
         "packed", "acknowledge", "report", "extended" }) do
         flags:add(f[name], buffer(8, 2))
     end
-    for _, name in ipairs((kind == 20 or kind == 22) and answer_flags or message_flags) do
+    for _, name in ipairs(flags_by_kind[kind] or message_flags) do
         flags:add(kind == 20 and name == "final" and f.complete or f[name], buffer(8, 2))
     end
     tree:add(detoured[buffer(3, 1):uint()] and f.detour_label or f.payload_bytes, buffer(10, 2))

@@ -9,6 +9,7 @@
 
 One thread per Agent. Nothing is sent behind the caller's back: whoever wants the registration
 to last calls heartbeat() before the lease ends (the `listen` command does).
+It has no secret, so beyond loopback the router's port needs `identity = open`.
 Users copy this file alone, so it imports only Python's own library.
 """
 from __future__ import annotations

@@ -37,6 +37,7 @@ P, SIZE, TIME = c_void_p, c_size_t, c_uint64
 PROTOTYPES = {
     "seed_entropy": (None, TIME), "ph_core_new": (P, P, c_uint, TIME), "ph_core_delete": (None, P),
     "ph_core_input_late": (c_bool, P, P, SIZE, TIME, TIME), "ph_core_due": (TIME, P, TIME),
+    "ph_core_input_from": (c_bool, P, P, SIZE, c_uint64, TIME, TIME), "ph_core_socket": (c_uint, P),
     "ph_core_output_to": (SIZE, P, P, P), "ph_core_event": (c_bool, P, P),
     "ph_to_any": (Address, P, c_int), "ph_free": (None, P), "ph_wants_reply": (c_bool, P),
     "ph_core_request_in": (TIME, P, P, P, SIZE, P, TIME, TIME),
@@ -141,6 +142,10 @@ class CCore:
     def input(self, datagram, now, waited):
         return self.c.ph_core_input_late(self.core, datagram, len(datagram), micro(now - waited),
                                          micro(now))
+
+    def input_from(self, datagram, source, now, waited):
+        return self.c.ph_core_input_from(self.core, bytes(datagram), len(datagram), source,
+                                         micro(now - waited), micro(now))
 
     def due(self, now):
         due = self.c.ph_core_due(self.core, micro(now))

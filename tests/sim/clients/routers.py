@@ -61,6 +61,7 @@ class Cluster:
         self.errors = collections.Counter()  # of routers, by code
         self.processes = []
         self._sockets = {}  # by process, or by its connection
+        self._heirs = {}  # by the process whose socket has passed to (another, its port)
         self._cookies = {}  # the router that has just given one to a process
         self._states = {}  # in the last register of each process
         self._destinations = {}  # of messages, by conversation and number
@@ -189,7 +190,17 @@ class Cluster:
         sockets.send(self._sockets[way], datagram, ENDPOINTS[router],
                      self.clock.now + self._ahead, is_refused)
 
+    def has_socket(self, process):
+        return process in self._sockets
+
+    def pass_port(self, former, process, way):
+        """The process gets the socket of a dead one, for as long as `way` is its `port`."""
+        self._sockets[way], self._heirs[former] = self._sockets[former], (process, way)
+
     def _take(self, process, way, at, datagram, peer):
+        heir, port = self._heirs.get(way, (None, None))
+        if heir is not None and heir.alive and heir.port is port:
+            process, way = heir, port
         self.clock.at(at - self._ahead + LOOKAHEAD, self._pass_down, process, way,
                       ENDPOINTS.index(peer), datagram)
 

@@ -8,6 +8,7 @@ from ctypes import POINTER, byref, c_bool, c_size_t, c_uint64, c_void_p
 from ..c_core import OK, Id, IdValue, micro, structure
 from ..calls import Call
 from ..history import JOB, LONG, SECONDS
+from ..ports import Outsider
 from .draws import SIZES
 from .program import UNRELIABLE
 
@@ -124,6 +125,20 @@ def crash(history):
     history.plan(converse, history.callers)
 
 
+def port_reuse(history):
+    """A provider dies, and an agent with the same offers gets its UDP port for a while."""
+    world, random = history.world, history.random
+
+    def replace(process):
+        if world.cluster.has_socket(process):
+            process.kill()
+            history.had_silence = True
+            heir = Outsider(world, world.core, process.offers, None, {"delay": process.up.delay})
+            heir.inherit(process).has_fixed_port = random.random() < 0.7
+            history.clock.after(random.choice((0.1, 1.5)), heir.end)
+    history.plan(replace, history.providers[1:3])
+
+
 def publish(history):
     choice = history.random.choice
     history.plan(lambda process: process.publish(
@@ -195,4 +210,4 @@ def slow_reader(history):
 
 ACTIVITIES = (busy_pool, changing_offers, publish, flush, send_once, datagrams, queries,
               slow_reader)
-DISRUPTIONS = (withdrawal, handover, graceful_exit, abrupt_end, crash)
+DISRUPTIONS = (withdrawal, handover, graceful_exit, abrupt_end, crash, port_reuse)

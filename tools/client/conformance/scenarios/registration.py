@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from fields import ACKNOWLEDGE, DEREGISTER, HEARTBEAT, INFORM, REGISTER, REQUEST, SHUTS_DOWN
+from fields import (
+    ACKNOWLEDGE, CONFLICT, DEREGISTER, HEARTBEAT, INFORM, MESSAGE, NEW_SOCKET, REGISTER, REQUEST,
+    SHUTS_DOWN)
 from frames import Frame, read_tlvs
 from harness import ECHO, PATIENCE, ROUTER, Bench
 from registry import on_bench, scenario
@@ -97,6 +99,56 @@ def old_router_that_shuts_down_is_used_until_the_new_one_acknowledges(bench: Ben
 @on_bench
 def old_router_that_is_silent_is_used_until_the_new_one_acknowledges(bench: Bench) -> None:
     check_move(bench, shuts_down=False)
+
+
+def request_echo(bench: Bench, data: bytes) -> Frame:
+    return bench.tell(data, ACKNOWLEDGE, performative=REQUEST, destination=ECHO, addressing=1,
+                      conversation=bench.message)
+
+
+def check_next_answer_is_own(bench: Bench) -> None:
+    own = request_echo(bench, b"own")
+    while not is_answer_to(own)(frame := bench.expect("the answer", bool)):
+        assert frame.performative != INFORM, "it has answered a request for another agent"
+
+
+def check_change_of_port(bench: Bench) -> None:
+    register = bench.expect("a registration", lambda frame: frame.type == REGISTER)
+    assert register.flags & NEW_SOCKET, "the register lacks the flag new socket"
+    refused, router = bench.client, bench.router
+    request_echo(bench, b"before")
+    bench.refuse(register, CONFLICT)
+    request_echo(bench, b"after")
+    while bench.client == refused:
+        register = bench.expect("a registration from another port", bool)
+        assert register.type != MESSAGE, "it has responded to a request for another agent"
+    assert register.type == REGISTER and register.flags & NEW_SOCKET and bench.router is router
+    bench.acknowledge(register)
+    check_next_answer_is_own(bench)
+
+
+@scenario
+@on_bench
+def port_of_another_agent_is_replaced(bench: Bench) -> None:
+    check_change_of_port(bench)
+
+
+@scenario
+@on_bench
+def port_of_another_agent_is_replaced_after_a_refused_heartbeat(bench: Bench) -> None:
+    bench.register().quiet = True
+    bench.refuse(bench.expect("a heartbeat", lambda frame: frame.type == HEARTBEAT), 7)
+    bench.quiet = False
+    check_change_of_port(bench)
+
+
+@scenario
+@on_bench
+def port_of_another_agent_at_an_unused_router_gives_no_messages(bench: Bench) -> None:
+    bench.register().router = bench.sockets[1]
+    request_echo(bench, b"other")
+    bench.router = bench.sockets[0]
+    check_next_answer_is_own(bench)
 
 
 @scenario
