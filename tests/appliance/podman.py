@@ -61,10 +61,13 @@ class Podman:
         (self.folder / name).write_text(text)
         return self.folder / name
 
+    def command(self, *command: object, cwd: object = None) -> list[str]:
+        """The words that run a command on the machine as Podman sees it."""
+        return ["nsenter", f"--target={self.init}", "--net", "--mount", "--pid",
+                "env", f"--chdir={cwd or self.folder}", *map(str, command)]
+
     def beside(self, *command: object, **options: Any) -> subprocess.CompletedProcess[str]:
-        """Runs a command on the machine as Podman sees it."""
-        return run("nsenter", f"--target={self.init}", "--net", "--mount", "--pid",
-                   "env", f"--chdir={options.pop('cwd', self.folder)}", *command,
+        return run(*self.command(*command, cwd=options.pop("cwd", None)),
                    env=self.environment, timeout=300, **options)
 
     def __call__(self, *arguments: object, **options: Any) -> str:

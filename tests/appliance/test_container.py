@@ -9,7 +9,6 @@ import pathlib
 import re
 import shutil
 import tarfile
-import textwrap
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -17,13 +16,14 @@ import pytest
 import yaml
 
 from appliance.kubectl import PROBES
+from appliance.messages import await_hello
 from appliance.podman import Podman
 from debian_system import machine_mirrors
 from lab import clock
 from lab.gate import Authority
 from lab.laboratory import ROOT, Laboratory, client
 from lab.namespaces import run, wait_until
-from make_container import NAME, USER_ID
+from make_container import NAME, SECRET, USER_ID
 from testkit.page import MANUAL, code_blocks
 
 EXAMPLES = ROOT / "configs/containers"
@@ -32,6 +32,10 @@ CONFINED = ("--read-only", "--read-only-tmpfs=false", "--cap-drop=all",
 STAND_INS = f"""docker() {{ "podman-$@"; }}
 kubectl() {{ /usr/bin/python3 '{ROOT}/tests/appliance/kubectl.py' "$@"; }}
 """
+# The one secret that the container has: of the image, of Compose, or of Kubernetes.
+WITH_SECRET = (f"--secret-file=$(ls {SECRET} /run/secrets/default.secret "
+               "/run/secrets/tenants/default 2>/dev/null)")
+AGENT = f"posthaste-agent {WITH_SECRET}"
 Measured = Callable[[str, float], None]
 
 
@@ -69,14 +73,22 @@ def await_success(podman: Podman, *arguments: object) -> None:
 
 
 def serve(podman: Podman, container: str) -> None:
-    podman("exec", "--detach", container, "posthaste-agent", "--timeout=60", "serve", "text/upper",
-           "--", "tr", "a-z", "A-Z")
+    podman("exec", "--detach", container, "sh", "-c",
+           f"exec {AGENT} --timeout=60 serve text/upper -- tr a-z A-Z")
 
 
 def await_answer(podman: Podman, container: str) -> None:
-    wait_until(lambda: podman("exec", container, "posthaste-agent", "request", "text/upper",
-                              "hello", check=False) == "HELLO",
+    wait_until(lambda: podman("exec", container, "sh", "-c", f"{AGENT} request text/upper hello",
+                              check=False) == "HELLO",
                60.0, f"an answer in {container}", pause=0.5)
+
+
+def request_from_the_host(podman: Podman, *options: str) -> str:
+    """The reply, or the error."""
+    done = podman.beside("/usr/bin/python3", "-B", "-m", "posthaste", "--timeout=30", *options,
+                         "request", "text/upper", "outside", check=False,
+                         cwd=pathlib.Path(client.__file__).parent)
+    return done.stdout or done.stderr
 
 
 def await_cluster(podman: Podman, containers: list[str]) -> None:
@@ -107,15 +119,16 @@ def test_the_image_is_small_and_has_nothing_of_this_machine(image: pathlib.Path)
             for member in files:
                 assert not member.mode & 0o6000, member.name
                 assert member.name not in ("etc/hostname", "etc/resolv.conf", "etc/shadow")
+                assert not member.name.startswith("var/lib/posthaste/")
                 if member.name.startswith("usr/share/doc/posthaste/"):
                     assert member.name.endswith("/copyright")
                 if member.isfile() and member.name.startswith(("etc/", "var/")):
                     assert mirror not in files.extractfile(member).read(), member.name
 
 
-def test_the_container_of_the_manual_serves_in_the_advised_memory(podman: Podman,
-                                                                  image: pathlib.Path) -> None:
-    block, = code_blocks(MANUAL / "containers.md", "a-container")
+def test_the_container_of_the_manual_serves_in_the_advised_memory(
+        lab: Laboratory, podman: Podman, image: pathlib.Path) -> None:
+    block, agents = code_blocks(MANUAL / "containers.md", "a-container")
     make, *start, show = block.splitlines()
     assert make == "sudo tools/container", "the fixture `image` runs it"
     (podman.folder / "build-container").mkdir()
@@ -125,8 +138,10 @@ def test_the_container_of_the_manual_serves_in_the_advised_memory(podman: Podman
     wait_until(lambda: "ready: " in podman.log("posthaste"), 60.0, "the start", pause=0.5)
     assert re.search("edge +yes +yes", shell(podman, show))
     assert podman.inspect("posthaste")["HostConfig"]["Memory"] == int(megabytes) << 20
-    serve(podman, "posthaste")
-    await_answer(podman, "posthaste")
+    copy, agents = agents.split("\n", 1)
+    shell(podman, copy)
+    await_hello(lab, podman.command("env", f"PATH={ROOT}/tools/packaging:{os.defpath}",
+                                    f"PYTHONPATH={ROOT}/tools/client", "bash", "-c"), agents)
     assert "memory_low" not in podman("exec", "posthaste", "posthastectl", "--json", "check")
 
 
@@ -139,20 +154,33 @@ def test_the_image_serves_agents_without_privileges(podman: Podman, user: int) -
         assert_confined(podman, "alone")
     serve(podman, "alone")
     await_answer(podman, "alone")
-    outside = podman.beside("/usr/bin/python3", "-B", "-m", "posthaste", "--timeout=30", "request",
-                            "text/upper", "outside", cwd=pathlib.Path(client.__file__).parent)
-    assert outside.stdout == "OUTSIDE"
-    assert "open to all" in podman.log("alone")
+    podman("cp", f"alone:{SECRET}", "copied.secret")
+    option = f"--secret-file={podman.folder}/copied.secret"
+    assert request_from_the_host(podman, option) == "OUTSIDE"
+    assert "token" in request_from_the_host(podman)
+    assert f"Agents need the secret in {SECRET}" in podman.log("alone")
+
+
+def test_only_containers_with_one_volume_have_the_same_secret(podman: Podman) -> None:
+    secrets = []
+    for volume in 2 * [["--volume=kept:/var/lib/posthaste"]] + 2 * [[]]:
+        podman("run", "--detach", "--name=alone", *CONFINED, *volume, NAME)
+        await_success(podman, "exec", "alone", "posthastectl", "show", "ports")
+        secrets.append(podman("exec", "alone", "cat", SECRET))
+        assert secrets[-1] not in podman.log("alone")
+        podman("rm", "--force", "--time=0", "alone")
+    assert secrets[0] == secrets[1] and len(set(secrets)) == 3
 
 
 def test_the_image_links_a_command_without_privileges(podman: Podman) -> None:
     podman("run", "--detach", "--name=alone", *CONFINED, NAME)
     await_success(podman, "exec", "alone", "posthastectl", "show", "ports")
     podman("run", "--detach", "--name=link", "--network=container:alone", *CONFINED,
-           "--entrypoint=posthaste-link", NAME,
+           "--volumes-from=alone:ro", "--entrypoint=posthaste-link", NAME,
+           f"--secret-file={SECRET}",
            "expose", "text/upper", "--allow-anyone", "--", "tr", "a-z", "A-Z")
     assert podman("exec", "--interactive", "alone", "posthaste-link", "connect", "text/upper",
-                  "--timeout=60", input="hello") == "HELLO"
+                  f"--secret-file={SECRET}", "--timeout=60", input="hello") == "HELLO"
     podman("stop", "--time=60", "link")
     assert podman.inspect("link")["State"]["ExitCode"] == 0
     podman("rm", "link")  # before the container whose network it has
@@ -190,6 +218,8 @@ def test_three_routers_of_the_compose_file(podman: Podman, measured: Measured) -
     assert succeeds(podman, "healthcheck", "run", routers[0])
     serve(podman, routers[2])
     await_answer(podman, routers[0])
+    assert request_from_the_host(podman, f"--secret-file={folder}/default.secret") == "OUTSIDE"
+    assert "token" in request_from_the_host(podman)
     for ending in ("stop", "kill"):
         before = podman.address(routers[0])
         podman(ending, routers[0])
@@ -207,7 +237,7 @@ def test_three_routers_of_the_compose_file(podman: Podman, measured: Measured) -
 
 def await_answer_by_gate(podman: Podman, container: str, url: str, authority: Authority) -> None:
     """The caller runs in that container."""
-    command = f"posthaste-agent --router {url} --ca-file /dev/shm/ca.pem request text/upper hello"
+    command = f"{AGENT} --router {url} --ca-file /dev/shm/ca.pem request text/upper hello"
     wait_until(lambda: podman("exec", "--interactive", container, "sh", "-c",
                               f"cat >/dev/shm/ca.pem; {command}", check=False,
                               input=authority.file.read_text()) == "HELLO",
@@ -232,11 +262,10 @@ def test_the_gate_of_the_compose_file_follows_its_router(podman: Podman) -> None
     podman("start", first)
     assert podman.address(first) != before
     await_answer_by_gate(podman, other, "wss://gate:4748", authority)
-    outside = podman.beside("/usr/bin/python3", "-B", "-m", "posthaste", "--timeout=30",
-                            "--router=wss://localhost:4748", f"--ca-file={authority.file}",
-                            "request", "text/upper", "outside",
-                            cwd=pathlib.Path(client.__file__).parent)
-    assert outside.stdout == "OUTSIDE"
+    options = ("--router=wss://localhost:4748", f"--ca-file={authority.file}")
+    assert "token" in request_from_the_host(podman, *options)
+    assert request_from_the_host(podman, *options,
+                                 f"--secret-file={folder}/default.secret") == "OUTSIDE"
 
 
 def probe(podman: Podman, router: str, container: dict[str, Any], kind: str) -> int:
@@ -292,13 +321,10 @@ def test_the_gates_of_the_kubernetes_manifest(podman: Podman, routers: list[str]
 def test_the_pod_of_a_tenants_agent(podman: Podman, routers: list[str]) -> None:
     """Follows the steps in the first lines of its manifest."""
     text = (EXAMPLES / "kubernetes-agent.yaml").read_text()
-    secret, lines, apply, request = (re.sub("(?m)^#   ", "", block)
-                                     for block in re.findall(r"(?m)(?:^#   .*\n)+", text))
+    apply, request = (re.sub("(?m)^#   ", "", block)
+                      for block in re.findall(r"(?m)(?:^#   .*\n)+", text))
     podman.write("kubernetes-agent.yaml", text)
-    podman.write("kubernetes.yaml", re.sub(
-        r"\[port agents]\n(.+\n)+", lambda port: port[0] + textwrap.indent(lines, "    "),
-        (EXAMPLES / "kubernetes.yaml").read_text()))
-    shell(podman, secret + apply)
+    shell(podman, apply)
     await_cluster(podman, routers)
     wait_until(lambda: shell(podman, request, check=False) == "HELLO", 60.0, request, pause=0.5)
     stranger = re.sub(r"--secret-file \S+", "", request.strip())

@@ -24,6 +24,8 @@ from lab.laboratory import ROOT, Laboratory
 from lab.namespaces import run, wait_until
 from testkit.page import MANUAL, code_blocks
 
+SECRET = "/var/lib/posthaste/default.secret"
+# The port is open for the hand-written agents that measure the boot.
 CONFIGURATION = f"""\
 [eal]
 cores = 0, 1
@@ -34,7 +36,10 @@ idle_sleep_us = 10000
 agents_max = 10000
 [store]
 path = /var/lib/posthaste/store.db
+[tenant default]
+secret_file = {SECRET}
 [port edge]
+identity = open
 device = {EDGE.device}
 addresses = {EDGE.address(1)}/24
 """
@@ -103,6 +108,19 @@ def assert_ready(machine: BootedImage, driver: str) -> None:
     assert machine.shell(f"readlink /sys/bus/pci/devices/{EDGE.device}/driver").endswith(driver)
 
 
+@pytest.fixture(name="earlier_secrets", scope="module")
+def secrets_of_earlier_copies() -> set[str]:
+    return set()
+
+
+def assert_own_secret(machine: BootedImage, earlier: set[str]) -> None:
+    assert machine.shell(f"stat -c '%U %a' {SECRET}") == "posthaste 600"
+    assert "created a new secret" in machine.shell("journalctl -b -o cat -u posthaste")
+    secret = machine.shell(f"cat {SECRET}")
+    assert secret not in earlier
+    earlier.add(secret)
+
+
 class TestBios:
     @pytest.fixture(name="machine", scope="class")
     def as_it_was_made(self, lab: Laboratory, disk: pathlib.Path,
@@ -113,6 +131,10 @@ class TestBios:
 
     def test_the_service_is_ready_without_an_iommu(self, machine: BootedImage) -> None:
         assert_ready(machine, "uio_pci_generic")
+
+    def test_the_first_boot_creates_a_secret_that_no_other_copy_has(
+            self, machine: BootedImage, earlier_secrets: set[str]) -> None:
+        assert_own_secret(machine, earlier_secrets)
 
     def test_ssh_answers_on_the_address_of_dhcp(self, lab: Laboratory,
                                                 machine: BootedImage) -> None:
@@ -222,6 +244,10 @@ class TestUefi:
         assert "cap_sys_admin" not in machine.service("CapabilityBoundingSet")
         assert machine.shell("cat /sys/firmware/efi/fw_platform_size") == "64"
 
+    def test_the_first_boot_creates_a_secret_that_no_other_copy_has(
+            self, machine: BootedImage, earlier_secrets: set[str]) -> None:
+        assert_own_secret(machine, earlier_secrets)
+
     def test_the_settings_of_the_machine_are_applied(self, machine: BootedImage) -> None:
         assert machine.shell("hostname") == "west-1"
         assert "10.0.2.77/24" in machine.shell("ip -brief address")
@@ -264,8 +290,12 @@ class TestUefi:
         with configured(machine, re.sub("device = .*", f"device = {EDGE.device}", ini)):
             assert "OK" in machine.type(start)[-1]
             assert_ready(machine, "vfio-pci")
+            copy, agents = agents.split("\n", 1)
+            assert copy == f"scp root@router:{SECRET} ."
+            (lab.folder / "default.secret").touch(0o600)
+            (lab.folder / "default.secret").write_text(machine.shell(f"cat {SECRET}"))
             await_hello(lab, machine.hosts.command(
-                "env", f"PATH={ROOT}/tools/packaging:{os.defpath}",
+                "env", f"--chdir={lab.folder}", f"PATH={ROOT}/tools/packaging:{os.defpath}",
                 f"PYTHONPATH={ROOT}/tools/client", "bash", "-c"), agents)
 
     def test_two_new_cards_pass_the_selftest(self, machine: BootedImage) -> None:

@@ -18,7 +18,7 @@ from scapy.utils import wrpcap
 
 from appliance.container import Container, three_machines
 from appliance.gate_service import GateService
-from appliance.link_services import FOLDER, Instance, LinkServices, call_echo
+from appliance.link_services import FOLDER, Instance, LinkServices, Unit, call_echo
 from appliance.messages import await_forwarding, await_hello
 from debian_system import install_debian, proxy_variables
 from lab import clock
@@ -35,6 +35,8 @@ ROUTER = "/packages/posthaste_*.deb /packages/posthastectl_*.deb"
 LINK = "/packages/posthaste-link_*.deb /packages/libposthaste1_*.deb"
 GATE = "/packages/posthaste-gate_*.deb"
 DOCUMENTS = "usr/share/doc/posthaste"
+CALLER = "connect test/web --trust-anyone --listen 3001"
+SECRET = "var/lib/posthaste/default.secret"
 Measured = Callable[[str, float], None]
 
 
@@ -114,10 +116,12 @@ def debian_with_router(lab: Laboratory, system: pathlib.Path, measured: Measured
 
 @pytest.fixture(name="ini")
 def connected_configuration(debian: Container) -> Iterator[pathlib.Path]:
-    """The installed file, changed as its comment says. The router runs with it."""
+    """The installed file, changed as its comment says, and open to the tests' hand-written agents.
+    The router runs with it."""
     ini = debian.root / "etc/posthaste/posthaste.ini"
     installed = ini.read_text()
     replace(ini, "net_null0,no-rx=1", "net_af_packet0,iface=eth1")
+    ini.write_text(ini.read_text() + "identity = open\n")
     debian.shell("systemctl restart posthaste")
     yield ini
     print(debian.output("journalctl --lines 40 --unit posthaste"))
@@ -197,6 +201,9 @@ class TestThreeMachines:
     def test_one_tenant_calls_the_other(self, lab: Laboratory, site: list[Container]) -> None:
         self.await_answer(lab, site)
 
+    def test_each_installation_has_created_its_own_secret(self, site: list[Container]) -> None:
+        assert len({(machine.root / SECRET).read_text() for machine in site}) == len(site)
+
     def test_they_are_upgraded_one_at_a_time(self, lab: Laboratory, site: list[Container],
                                              later: pathlib.Path) -> None:
         upgrade, = code_blocks(MANUAL / "operating.md", "upgrade")
@@ -263,6 +270,23 @@ def test_the_service_runs_without_root(debian: Container) -> None:
     assert debian.service("ActiveState") == "active"
     assert debian.service("UnitFileState") == "enabled"
     assert debian.output(f"stat -c %U /proc/{debian.service('MainPID')}") == "posthaste"
+
+
+def test_the_installed_file_admits_only_agents_with_the_created_secret(
+        lab: Laboratory, debian: Container, ini: pathlib.Path) -> None:
+    secret = (debian.root / SECRET).read_text().strip()
+    assert debian.output(f"stat -c '%U %a' /{SECRET}") == "posthaste 600"
+    replace(ini, "identity = open\n", "")
+    journal = debian.output("systemctl restart posthaste; journalctl --sync; journalctl -o cat")
+    assert f"created a new secret in /{SECRET}" in journal and secret not in journal
+    assert (debian.root / SECRET).read_text().strip() == secret
+    *_, agents = code_blocks(MANUAL / "appliance.md", "a-first-router")
+    agents = agents.replace("scp root@router:", "cp ").replace("10.1.0.1", "192.0.2.1")
+    shell = lab.namespaces["agents"].command("chroot", debian.root, "bash", "-c")
+    await_hello(lab, shell, agents)
+    stranger = run(*shell, agents.splitlines()[-1].replace("--secret-file default.secret", ""),
+                   check=False)
+    assert stranger.returncode != 0 and "token" in stranger.stderr
 
 
 def test_groups_decide_who_may_use_the_sockets(debian: Container) -> None:
@@ -335,13 +359,59 @@ def test_file_and_agents_survive_an_upgrade_and_going_back(
     shutil.copytree(later, debian.root / "later")
     agent = lab.agent(lab.namespaces["agents"], "192.0.2.2", "192.0.2.1")
     agent.register(lease_ms=600_000)
-    text = ini.read_text()
+    text, secret = ini.read_text(), (debian.root / SECRET).read_text()
     for folder in ("later", "packages"):
         pid = debian.service("MainPID")
         debian.shell(f"{INSTALL} --allow-downgrades {ROUTER.replace('packages', folder)}")
         assert debian.service("MainPID") not in (pid, "0")
-        assert ini.read_text() == text
+        assert (ini.read_text(), (debian.root / SECRET).read_text()) == (text, secret)
         assert str(agent.id) in debian.output("posthastectl show agents")
+
+
+def assert_an_upgrade_waits(debian: Container, packages: str, unit: Unit, file: pathlib.Path,
+                            refused: str, reason: str) -> None:
+    """Installs the packages again while `file` has the text `refused`, and then corrects it."""
+    pid, text = unit.shown("MainPID"), file.read_text()
+    file.write_text(refused)
+    try:
+        failed = debian.shell(f"{INSTALL} --reinstall {packages} 2>&1", check=False)
+        assert failed.returncode != 0
+        for part in (f"A restart of {unit.unit}.service would fail", reason, "dpkg --configure -a"):
+            assert part in failed.stdout
+        assert debian.shell("dpkg --configure -a", check=False).returncode != 0
+        assert (unit.shown("MainPID"), unit.shown("ActiveState")) == (pid, "active")
+    finally:
+        file.write_text(text)
+        debian.shell("dpkg --configure -a")
+    assert unit.shown("MainPID") not in (pid, "0")
+
+
+@pytest.mark.parametrize("last_line, reason", [
+    ("", "identity = open"),
+    ("[tenant shop]\nsecret_file = /shop.secret\n", "Permission denied")],
+    ids=["open by accident", "secret of root"])
+def test_a_refused_file_fails_an_upgrade_and_the_router_keeps_running(
+        debian: Container, ini: pathlib.Path, last_line: str, reason: str) -> None:
+    debian.shell("umask 077; printf '%064d' 1 >/shop.secret")
+    refused = re.sub(r"\[tenant default]\n.*\n|identity = open\n", "", ini.read_text()) + last_line
+    assert_an_upgrade_waits(debian, ROUTER, Unit(debian, "posthaste"), ini, refused, reason)
+
+
+def test_refused_options_fail_an_upgrade_and_the_gate_keeps_running(debian: Container,
+                                                                    gate: GateService) -> None:
+    gate.issue()
+    debian.shell(code_blocks(MANUAL / "gate.md", "as-a-service")[0])
+    assert_an_upgrade_waits(debian, GATE, gate, gate.settings,
+                            f'{gate.installed}ARGUMENTS="--listen :4748\n    --close-revoked"\n',
+                            "--close-revoked")
+
+
+def test_refused_options_fail_an_upgrade_and_the_link_keeps_running(debian: Container,
+                                                                    links: LinkServices) -> None:
+    caller = links.start("caller", CALLER)
+    file = links.folder / "caller.conf"
+    assert_an_upgrade_waits(debian, LINK, caller, file,
+                            file.read_text().replace("--trust-anyone", ""), "--trust")
 
 
 @pytest.mark.usefixtures("ini")
@@ -507,8 +577,9 @@ def test_a_link_keeps_its_id_over_a_crash_and_an_upgrade(
 def test_the_command_of_a_link_is_confined(links: LinkServices) -> None:
     script = "echo $GREETING; id -u; touch own; ls; ls /var/lib/posthaste-link/*/key.pem; " \
              "grep -E '^(CapBnd|NoNewPrivs|Seccomp):' /proc/self/status"
-    links.start("shell", "expose test/shell --allow-anyone -- /bin/sh -s 'one word'", "GREETING=hi")
-    caller = links.start("caller", "connect test/shell --listen 3001")
+    links.start("shell", "expose test/shell --allow-anyone --env GREETING -- /bin/sh -s 'one word'",
+                "GREETING=hi")
+    caller = links.start("caller", "connect test/shell --trust-anyone --listen 3001")
     with links.connection(3001) as stream, stream.makefile() as output:
         stream.sendall(f"echo $#; {script}\n".encode())
         stream.shutdown(socket.SHUT_WR)
@@ -519,12 +590,13 @@ def test_the_command_of_a_link_is_confined(links: LinkServices) -> None:
                     "NoNewPrivs:\t1", "Seccomp:\t2"]
 
 
-def test_the_command_of_a_link_cannot_read_its_key(links: LinkServices) -> None:
+def test_the_command_of_a_link_cannot_read_its_key_or_secret(links: LinkServices) -> None:
     links.start("shell", "expose test/shell --allow-anyone -- /bin/sh")
-    links.start("caller", "connect test/shell --listen 3001")
+    links.start("caller", "connect test/shell --trust-anyone --listen 3001")
     with links.connection(3001) as stream, stream.makefile() as output:
-        stream.sendall(b"mv ../key.pem moved; grep -rs PRIVATE /proc/$PPID/fd/0 .. "
-                       b"/var/lib/private /run/posthaste-link /run/credentials; echo searched\n")
+        stream.sendall(f"mv ../key.pem moved; grep -rs -e PRIVATE -e {links.secret.read_text()} "
+                       f"/proc/$PPID/fd/* .. {FOLDER} /var/lib/private /run/posthaste-link "
+                       "/run/credentials; echo searched\n".encode())
         assert output.readline() == "searched\n"
 
 
@@ -549,7 +621,7 @@ def test_a_reload_of_the_link_fails_with_a_wrong_line(links: LinkServices,
 
 
 @pytest.mark.parametrize("file, change", [
-    ("caller.conf", "sed -i 's|--listen|--trust /etc/posthaste-link/servers.txt &|' caller.conf"),
+    ("caller.conf", "sed -i 's|--trust-anyone|--trust /etc/posthaste-link/servers.txt|' caller.conf"),
     ("caller.secret", "printf '%064d' 1 >caller.secret"),
     ("caller.secret", "rm caller.secret"),
     ("caller.key", "posthaste-link id --key-file caller.key")],
@@ -557,7 +629,7 @@ def test_a_reload_of_the_link_fails_with_a_wrong_line(links: LinkServices,
 def test_a_reload_of_the_link_fails_if_a_file_needs_a_restart(
         debian: Container, links: LinkServices, file: str, change: str) -> None:
     links.list_ids("servers.txt")
-    caller = links.start("caller", "connect test/web --listen 3001")
+    caller = links.start("caller", CALLER)
     debian.shell(f"cd {FOLDER}; printf '\\n  # a comment\\n' >>caller.conf; touch caller.secret")
     assert caller.reloads()
     debian.shell(f"cd {FOLDER}; {change}")
@@ -568,7 +640,7 @@ def test_a_reload_of_the_link_fails_if_a_file_needs_a_restart(
 
 def test_a_link_asks_the_kernel_about_its_server(debian: Container, links: LinkServices) -> None:
     web = links.start("web", "expose test/web --allow-anyone 3002")
-    links.start("caller", "connect test/web --listen 3001")
+    links.start("caller", CALLER)
     with debian.space.socket(socket.AF_INET, socket.SOCK_STREAM) as server:
         server.settimeout(60)
         server.bind(("127.0.0.1", 3002))
@@ -591,7 +663,7 @@ def test_a_link_with_wrong_settings_is_not_started_again(debian: Container,
 
 def test_remove_stops_the_links_and_purge_deletes_their_keys(debian: Container,
                                                              links: LinkServices) -> None:
-    caller = links.start("caller", "connect test/web --listen 3001")
+    caller = links.start("caller", CALLER)
     caller.systemctl("enable")
     debian.shell("apt-get remove --yes posthaste-link")
     assert caller.shown("ActiveState") == "inactive" and caller.key.exists()
@@ -602,7 +674,8 @@ def test_remove_stops_the_links_and_purge_deletes_their_keys(debian: Container,
 
 
 def test_remove_keeps_the_data_and_purge_deletes_it(debian: Container) -> None:
-    data = [debian.root / "etc/posthaste/posthaste.ini", debian.root / "var/lib/posthaste/store.db"]
+    data = [debian.root / "etc/posthaste/posthaste.ini", debian.root / "var/lib/posthaste/store.db",
+            debian.root / SECRET]
     debian.shell("apt-get remove --yes posthaste")
     assert debian.service("ActiveState") == "inactive"
     assert all(path.exists() for path in data)

@@ -4,6 +4,7 @@ they get at the start, and seeds that are host names. No container engine runs h
 tests/appliance/test_container.py."""
 import base64
 import os
+import re
 import signal
 
 import pytest
@@ -12,6 +13,7 @@ import yaml
 from lab.gate import Authority
 from lab.laboratory import ROOT, client, program
 from lab.namespaces import link, run, wait_until
+from lab.timing import HANG_SECONDS
 
 EXAMPLES = ROOT / "configs/containers"
 # Arguments: the host name, the folder of the site, ro or rw, and the command.
@@ -59,15 +61,17 @@ class Boxes:
         self.host.address("bridge0", "10.89.0.1/24")
         (lab.folder / "nsswitch.conf").write_text("hosts: files\n")
         (lab.folder / "secrets").mkdir()
-        (lab.folder / "secrets/keyring").write_bytes(base64.b64encode(os.urandom(32)))
-        (lab.folder / "secrets/keyring").chmod(0o644)
+        for name in ("keyring", "default.secret"):
+            (lab.folder / "secrets" / name).write_bytes(base64.b64encode(os.urandom(32)))
+            (lab.folder / "secrets" / name).chmod(0o644)
         self.publish()
 
     def publish(self, **addresses):
         (self.lab.folder / "hosts").write_text(
             "".join(f"{address} {name}\n" for name, address in addresses.items()))
 
-    def router(self, name, address=None):
+    def router(self, name, address=None, admits_anyone=True):
+        """The agents of `agent()` have no secret."""
         box = Box(self, name)
         link(box.space, "eth0", self.host, name)
         self.host.ip("link", "set", name, "master", "bridge0")
@@ -75,6 +79,8 @@ class Boxes:
             box.move(address)
         router = self.lab.router(name, [], box)
         text = ini_of("compose").replace("/var/lib/posthaste", str(router.folder))
+        if admits_anyone:
+            text = text.replace("role = edge\n", "role = edge\nidentity = open\n")
         router.ini.write_text(f"[system]\nrun_dir = {router.folder}\ndrain_ms = 300\n"
                               f"[admin]\nsocket = {router.socket}\n{text}")
         return router
@@ -105,6 +111,7 @@ def test_the_file_of_an_example_is_valid(build, tmp_path, example):
     (tmp_path / "router.ini").write_text(ini_of(example))
     checked = run(program(build, "posthaste"), "--check", tmp_path / "router.ini", "--elsewhere")
     assert ": ok" in checked.stdout and checked.stderr == ""
+    assert "secret of tenant default (identity = token, source_check = tag)" in checked.stdout
 
 
 def test_the_examples_mount_what_their_files_name():
@@ -113,13 +120,15 @@ def test_the_examples_mount_what_their_files_name():
     for name, service in compose["services"].items():
         assert service["hostname"] == name
         assert f"./router.ini:{service['command'][0]}:ro" in service["volumes"]
-        assert f"keyring = /run/secrets/{service['secrets'][0]}\n" in ini_of("compose")
+        assert service["secrets"] == list(compose["secrets"]) == re.findall(
+            r"= /run/secrets/(.*)", ini_of("compose"))
     *_, routers = yaml.safe_load_all((EXAMPLES / "kubernetes.yaml").read_text())
     container, = routers["spec"]["template"]["spec"]["containers"]
     mounts = {mount["name"]: mount["mountPath"] for mount in container["volumeMounts"]}
     assert container["args"] == [f"{mounts['config']}/router.ini"]
     for line in (f"seeds = {routers['spec']['serviceName']}",
-                 f"keyring = {mounts['keyring']}/keyring", f"path = {mounts['store']}/store.db"):
+                 f"keyring = {mounts['keyring']}/keyring", f"path = {mounts['store']}/store.db",
+                 f"secret_file = {mounts['tenants']}/default"):
         assert f"{line}\n" in ini_of("kubernetes")
 
 
@@ -166,6 +175,22 @@ def test_routers_meet_when_their_names_resolve_and_again_at_a_new_address(lab):
     await_delivery(site.agent("10.89.0.11"), site.agent("10.89.0.22"))
     for router in (one, two):
         assert "[cluster] node" not in router.log_text(), "it is no conflict of names"
+
+
+@pytest.mark.slow
+def test_the_secret_of_the_compose_file_works_at_each_router_and_strangers_are_refused(lab):
+    site = Boxes(lab)
+    site.publish(router1="10.89.0.11")
+    one, two = (site.router(f"router{n}", f"10.89.0.1{n}", admits_anyone=False).start()
+                for n in (1, 2))
+    await_linked(one, router2="10.89.0.12")
+    with pytest.raises(client.Refused):
+        site.agent("10.89.0.11")
+    agent = ("env", f"PYTHONPATH={ROOT}/tools/client", "python3", "-m", "posthaste",
+             "--secret-file=/run/secrets/default.secret", f"--timeout={HANG_SECONDS}")
+    lab.spawn(two.namespace.command(*agent, "serve", "text/upper", "--", "tr", "a-z", "A-Z"), None)
+    wait_until(lambda: "text/upper" in str(one.command("show", "capabilities")), what="the offer")
+    assert run(*one.namespace.command(*agent, "request", "text/upper", "hello")).stdout == "HELLO"
 
 
 def test_a_router_without_an_address_says_so(lab):

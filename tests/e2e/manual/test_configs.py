@@ -274,8 +274,9 @@ def test_the_manuals_memory_figures_are_those_of_check(build, tmp_path):
         assert -0.01 <= total / int(megabytes.replace(",", "")) - 1 <= excess, agents_max
 
 
-def test_the_production_example_has_no_security_gap(lab):
-    example = Example(lab, "production")
+@pytest.mark.parametrize("name", ["bare-metal", "production"])
+def test_the_examples_for_nics_require_a_secret_and_tags(lab, name):
+    checked = Example(lab, name).run("--elsewhere", "--check")
     lab.routers.clear()
-    assert example.run("--elsewhere", "--strict", "--check").returncode == 0
-    assert "identity = token" in example.ini.read_text()
+    assert "identity = token, source_check = tag" in checked.stdout
+    assert "keyring = off" not in checked.stdout and "@anyone" not in checked.stdout

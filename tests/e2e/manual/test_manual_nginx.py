@@ -43,12 +43,13 @@ def test_agents_work_through_nginx_and_keep_their_address(lab):
     authority.issue("gate", "router.example")
     (server.home / "nginx.conf").write_text(NGINX)
     (server.home / "posthaste.conf").write_text(site.replace("/etc/nginx/", ""))
-    server.run("posthaste --listen 127.0.0.1:4747 &")
+    server.run("posthaste --listen 127.0.0.1:4747 --secret-file agents.secret &")
     server.run(start_gate.strip(), ready="listening on")
     server.run("/usr/sbin/nginx -e stderr -p $PWD -c nginx.conf &", ready="getrlimit")
 
     url, = re.findall(r"`(wss://router.*?)`", (MANUAL / "gate.md").read_text())
-    agent = f"posthaste-agent --router {url} --ca-file {authority.file} --timeout {HANG_SECONDS}"
+    agent = (f"posthaste-agent --router {url} --ca-file {authority.file} --timeout {HANG_SECONDS} "
+             f"--secret-file {server.home}/agents.secret")
     laptop.run("echo 192.0.2.1 router.example >hosts && mount --bind hosts /etc/hosts")
     registered = laptop.run(f"{agent} serve text/upper -- tr a-z A-Z &")
     text = bytes(range(256)) * 4096

@@ -26,6 +26,19 @@ def test_a_laptop_without_a_file_and_with_one(lab):
     assert re.search("HELLO.*1 of 1 agents", laptop.type(again), re.S)
 
 
+def test_a_laptop_admits_other_hosts_with_its_secret(lab):
+    commands, = code_blocks(MANUAL / "laptop.md", "other-hosts")
+    laptop, other = Terminal(lab, "laptop").install(), Terminal(lab, "other").install()
+    link(laptop.space, "eth0", other.space, "eth0")
+    laptop.space.address("eth0", "10.1.0.1/24")
+    other.space.address("eth0", "10.1.0.2/24")
+    commands = commands.replace(" request ", f" --timeout {HANG_SECONDS} request ")
+    assert "HELLO" in laptop.type(commands)
+    request = commands.splitlines()[-1].replace(" request ", " --router 10.1.0.1 request ")
+    assert "token" in other.run(request.replace("--secret-file agents.secret", ""), status=1)
+    assert "HELLO" in other.run(f"cp -p {laptop.home}/agents.secret .; {request}")
+
+
 @pytest.mark.slow
 def test_a_first_router_on_a_kernel_interface(lab):
     """tests/appliance gives it a card, hugepages and cores of its own."""
@@ -38,7 +51,7 @@ def test_a_first_router_on_a_kernel_interface(lab):
     router.save(Server.INI, re.sub("cores = .*", "hugepages = no\nshare_cores = yes",
                                    re.sub("device = .*", device, ini)))
     router.type(start.replace("doctor", f"doctor --config {Server.INI}"))
-    assert "HELLO" in host.type(agents)
+    assert "HELLO" in host.type(agents.replace("scp root@router:", f"cp {router.home}"))
     assert "mbufs out 0" in router.run("systemctl stop posthaste")
 
 
@@ -119,7 +132,7 @@ def test_the_fastapi_example_is_part_of_the_tested_file():
 def test_the_commands_of_the_chapter_on_agents(lab):
     terminal = Terminal(lab, "laptop").install()
     terminal.space.address("lo", "10.1.1.1/32")
-    terminal.run("posthaste --listen 0.0.0.0:4747 &")
+    terminal.run("posthaste --listen 0.0.0.0:4747 --allow-anyone &")
     commands = "".join(code_blocks(AGENTS, "from-a-shell") + code_blocks(PRODUCTION, "ids"))
     commands = commands.replace(" bench ", f" --timeout {HANG_SECONDS} bench ")
     printed = terminal.type(re.sub(r" (serve|listen)\b.*", r"\g<0> &", commands))

@@ -79,6 +79,18 @@ def test_the_site_admits_only_its_tenants_and_survives_a_machine(lab):
 
 
 @pytest.mark.slow
+def test_the_status_pages_open_only_from_the_listed_network(lab):
+    site = Machines(lab, long_timeouts=True)
+    site.first.space.address("eth0", "10.8.0.1/24")
+    site.all[1].space.address("eth0", "10.8.0.2/24")
+    for address, path, status in (("10.9.0.2", "/", 200), ("10.9.0.3", "/", 200),
+                                  ("10.8.0.2", "/", 403), ("10.8.0.2", "/metrics", 200)):
+        assert f"<{status}>" in site.first.run(
+            f"curl -s -o /dev/null -w '<%{{http_code}}>' http://{address}:9747{path}")
+    site.stop()
+
+
+@pytest.mark.slow
 def test_a_new_tenant_and_its_rules(lab):
     site = Machines(lab, long_timeouts=True)
     secret, section, reload = code_blocks(MANUAL / "security.md", "add-a-tenant")
