@@ -24,8 +24,8 @@ SCANNER = uuid.uuid5(client.NAMESPACE, "laboratory/scanner")
 @pytest.fixture(name="policies")
 def policies_of_west(network):
     """A function that gives west other policies, [(name, {key: value})], and returns what `show
-    policies` says after the reload, which may be refused. The action is count unless given. When the
-    test ends there are none."""
+    policies` says after the reload, which may be refused. The action is count unless given. When
+    the test ends there are none."""
     before = network.west.sections
 
     def use(*policies, limits=None):
