@@ -19,9 +19,7 @@ void Revocations::configure(std::uint64_t now_ms) {
 // After --replace, the agents go on as they did a moment ago.
 void Revocations::start(bool has_seeds, std::uint64_t now_ms) {
     turn(now_ms);
-    if (has_seeds) {
-        check_.begin_wait(now_ms);
-    }
+    check_.start(has_seeds, now_ms);
     is_waiting_ = check_.is_waiting() || has_agents_of(SecretState::refused);
     pauses_ports_ = !parts_.store.has_adopted() &&
                     ((check_.is_waiting() && has_agents_of(SecretState::unchecked)) ||

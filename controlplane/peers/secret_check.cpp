@@ -22,18 +22,22 @@ void SecretCheck::Evidence::add(const SecretNote& note, std::int64_t now_ms) {
     }
 }
 
-bool SecretCheck::Evidence::is_revoked(std::int64_t started_ms) const {
+bool SecretCheck::Evidence::is_revoked(std::int64_t running_since_ms) const {
     if (!removed_ms || is_valid) {
         return false;
     }
-    const bool was_running = *removed_ms > std::min(started_ms, held_since_ms.value_or(started_ms));
+    const bool was_running =
+        *removed_ms > std::min(running_since_ms, held_since_ms.value_or(running_since_ms));
     const bool may_be_wrong_file = removals == 1 && !is_firm && files > 0;
     return !was_running && !may_be_wrong_file;
 }
 
-void SecretCheck::begin_wait(std::uint64_t now_ms) {
+void SecretCheck::start(bool has_seeds, std::uint64_t now_ms) {
     began_ms_ = now_ms;
-    is_waiting_ = !evidence_.empty();
+    is_waiting_ = has_seeds && !evidence_.empty();
+    if (!is_waiting_) {
+        history_.note_running(now_ms);
+    }
 }
 
 void SecretCheck::set_own(std::uint64_t digest) {
@@ -143,14 +147,17 @@ void SecretCheck::turn(std::uint64_t now_ms) {
     if (has_open_round() && has_all_peers(now_ms) &&
         std::ranges::all_of(peers_ | std::views::values, has_answered)) {
         for (const Evidence& secret : std::exchange(evidence_, {})) {
-            if (secret.removed_ms && secret.is_revoked(history_.started_ms())) {
+            if (secret.removed_ms && secret.is_revoked(history_.running_since_ms())) {
                 history_.refuse(secret.id, *secret.removed_ms);
             } else if (secret.removed_ms || secret.is_valid) {
                 history_.accept(secret.id);
             }
         }
     }
-    is_waiting_ = is_waiting_ && must_wait(now_ms);
+    if (is_waiting_ && !must_wait(now_ms)) {
+        is_waiting_ = false;
+        history_.note_running(now_ms);
+    }
 }
 
 bool SecretCheck::must_wait(std::uint64_t now_ms) const {
@@ -161,7 +168,7 @@ bool SecretCheck::must_wait(std::uint64_t now_ms) const {
         return now_ms < began_ms_ + kAloneMs;
     }
     const auto is_suspect = [this](const Evidence& secret) {
-        return secret.is_revoked(history_.started_ms());
+        return secret.is_revoked(history_.running_since_ms());
     };
     if (std::ranges::any_of(evidence_, is_suspect)) {
         return now_ms < *met_ms_ + kSuspectMs;

@@ -30,8 +30,8 @@ class SecretCheck {
     // It must outlive the object.
     explicit SecretCheck(SecretHistory& history) : history_(history) {}
 
-    // The router has seeds, so it waits for its peers. Call it after the first set_own().
-    void begin_wait(std::uint64_t now_ms);
+    // A router with seeds waits for its peers. Call it after the first set_own().
+    void start(bool has_seeds, std::uint64_t now_ms);
     // Call it whenever the history has changed, with the TenantDigest::secrets of the own reports.
     void set_own(std::uint64_t digest);
     // These routers are alive. Questions without an answer are repeated.
@@ -57,7 +57,7 @@ class SecretCheck {
     struct Evidence {
         std::uint64_t id = 0;
         std::optional<std::int64_t> removed_ms{};     // the latest removal
-        std::optional<std::int64_t> held_since_ms{};  // the earliest start with the secret
+        std::optional<std::int64_t> held_since_ms{};  // when the first began to admit it
         unsigned removals = 0;
         unsigned files = 0;     // routers that have started with it, whether they refuse it or not
         bool is_firm = false;   // a peer has said SecretState::removed
@@ -65,7 +65,7 @@ class SecretCheck {
 
         void add(const SecretNote& note, std::int64_t now_ms);
         // Whether no peer that has answered so far protects it.
-        [[nodiscard]] bool is_revoked(std::int64_t started_ms) const;
+        [[nodiscard]] bool is_revoked(std::int64_t running_since_ms) const;
     };
 
     void begin_round();

@@ -142,7 +142,9 @@ SecretNote SecretHistory::note_on(std::uint64_t id, std::uint64_t now_ms) const 
     };
     const auto [state, since_ms] = found->second;
     const bool has_lasted = is_removal(state) && age_of(started_ms_) >= kJustStartedMs;
-    return {id, has_lasted ? SecretState::removed : state, age_of(since_ms)};
+    return {id,
+            has_lasted ? SecretState::removed : state,
+            age_of(state == SecretState::unchecked ? running_since_ms_ : since_ms)};
 }
 
 std::vector<std::uint64_t> SecretHistory::ids_of(SecretState state) const {

@@ -32,7 +32,7 @@ enum class SecretState : std::uint8_t {
 struct SecretNote {
     std::uint64_t id = 0;
     SecretState state = SecretState::absent;
-    std::uint64_t age_ms = 0;  // since the removal; of an unchecked secret, since the start
+    std::uint64_t age_ms = 0;  // since the removal; of an unchecked secret, since note_running()
 
     friend bool operator==(const SecretNote&, const SecretNote&) = default;
 };
@@ -61,7 +61,13 @@ class SecretHistory {
     [[nodiscard]] SecretNote note_on(std::uint64_t id, std::uint64_t now_ms) const;
     [[nodiscard]] std::vector<std::uint64_t> ids_of(SecretState state) const;
 
-    [[nodiscard]] std::int64_t started_ms() const noexcept { return started_ms_; }
+    // From now on the router admits agents with its unchecked secrets.
+    void note_running(std::uint64_t now_ms) noexcept {
+        running_since_ms_ = static_cast<std::int64_t>(now_ms);
+    }
+
+    // INT64_MAX: it does not yet.
+    [[nodiscard]] std::int64_t running_since_ms() const noexcept { return running_since_ms_; }
 
     // It grows whenever a state may have changed.
     [[nodiscard]] std::uint64_t changes() const noexcept { return changes_; }
@@ -81,7 +87,7 @@ class SecretHistory {
 
     struct Secret {
         SecretState state = SecretState::absent;
-        std::int64_t since_ms = 0;  // as SecretNote::age_ms
+        std::int64_t since_ms = 0;  // of the removal
     };
 
     void decide(std::uint64_t id, Secret decided);
@@ -90,6 +96,7 @@ class SecretHistory {
     std::deque<Version> versions_;  // the current one is last
     std::map<std::uint64_t, Secret> secrets_;
     std::int64_t started_ms_ = 0;
+    std::int64_t running_since_ms_ = INT64_MAX;
     std::uint64_t changes_ = 0;
 };
 

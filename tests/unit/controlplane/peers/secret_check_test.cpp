@@ -32,7 +32,7 @@ struct StartingRouter {
     explicit StartingRouter(std::size_t peers, std::vector<std::string> secrets = {"old"}) {
         history.add(tenant_with_secrets(std::move(secrets)), 0);
         check.set_own(1);
-        check.begin_wait(0);
+        check.start(true, 0);
         check.set_peers(numbered_secrets(peers), kNowMs);
         for (const std::string& peer : numbered_secrets(peers)) {
             check.take(peer, PeerReport{.tenants = {.secrets = 2}});
@@ -80,7 +80,7 @@ TEST(secret_check, refuses_what_a_peer_has_removed_unless_another_protects_it) {
         {{kRemovedEarlier, {}}, refused},
         {{kRemovedEarlier, {0, accepted}}, accepted},
         {{kRemovedEarlier, {0, unchecked, 6'000}}, accepted},
-        {{kRemovedEarlier, {0, removed, 50}}, accepted},
+        {{{0, removed, 0}}, refused},
         {{kRemovedEarlier, returning}, refused},
         {{refusing}, refused},
         {{at_start}, refused},
@@ -94,6 +94,13 @@ TEST(secret_check, refuses_what_a_peer_has_removed_unless_another_protects_it) {
         EXPECT_EQ(router.history.ids_of(cases[i].second).size(), 1U) << "case " << i;
         EXPECT_FALSE(router.check.is_waiting());
     }
+}
+
+TEST(secret_check, a_removal_changes_nothing_at_a_running_router) {
+    StartingRouter router(2);
+    router.history.note_running(0);
+    router.hear({kRemovedEarlier, {0, SecretState::removed, StartingRouter::kNowMs - 1}});
+    EXPECT_EQ(router.history.ids_of(SecretState::accepted).size(), 1U);
 }
 
 TEST(secret_check, covers_any_number_of_secrets_and_peers) {
