@@ -42,7 +42,8 @@ class LinkPair:
         self._name, self._events = name, folder / f"{caller.name}.events"
         self._space = agents.space_of(caller.host)
         self._provider = start(provider, "expose", name, "--allow-anyone", "--", "cat").offering()
-        self._caller = start(caller, "connect", name, "--listen", 0).listening()
+        # Only the provider's tenant may offer the name.
+        self._caller = start(caller, "connect", name, "--trust-anyone", "--listen", 0).listening()
         self._stop = threading.Event()
         self._thread = threading.Thread(target=self._run, daemon=True)
         self._thread.start()
