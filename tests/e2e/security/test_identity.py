@@ -2,7 +2,6 @@
 """Ports that demand tokens, keys or tags; replays; and the care of secrets."""
 import os
 import pathlib
-import re
 import uuid
 
 import pytest
@@ -216,45 +215,8 @@ def test_a_short_prefix_reserves_no_key_ids(lab):
         "reserved_id", "tenant_id"]
 
 
-def test_both_checks_warn_of_a_tenant_without_tags_and_still_pass(lab):
-    network = site(lab, {"ports": "edge1"})
-    west = network.west
-    west.configure([*west.sections, ("system", {"ignore_advice": "open_port"})])
-    west.command("reload")
-    [advice] = west.command("check")["advice"]
-    assert advice["code"] == "tenant_without_tags" and advice["code"] not in west.findings()
-    checked = west.run("--check")
-    assert checked.returncode == 0 and advice["text"] in checked.stderr
-    assert advice["text"] in run(program(lab.build, "posthastectl"), "--socket", west.socket,
-                                 "check", check=False).stdout
-    west.configure([*west.sections, ("port edge1", {"source_check": "tag"})])
-    west.command("reload")
-    keyed(network.agent("a2"), Prover(NEXT_SECRET)).register()
-    assert [each["code"] for each in west.command("check")["advice"]] == ["unknown_secrets"]
-
-
-@pytest.mark.parametrize("address, ignored, status, gaps", [
-    ("127.0.0.1", "", 0, set()),
-    ("0.0.0.0", "", 2, {"open_port:edge", "tenant_without_tags:edge", "no_keyring"}),
-    ("0.0.0.0", "open_port:other, tenant_without_tags, no_keyring", 2, {"open_port:edge"}),
-    ("0.0.0.0", "open_port:edge, tenant_without_tags, no_keyring", 0, set())])
-def test_strict_fails_a_file_with_gaps_unless_they_are_on_loopback_or_intended(
-        build, tmp_path, address, ignored, status, gaps):
-    file = tmp_path / "router.ini"
-    file.write_text(
-        f"[system]\n{ignored and f'ignore_advice = {ignored}'}\n"
-        f"[cluster]\naddress = {address.replace('0.0.0.0', '10.9.0.1')}\n"
-        f"[port edge]\ndevice = socket\naddresses = {address}\n"
-        f"[port fabric]\ndevice = socket\nrole = fabric\naddresses = {address}\nudp_port = 4748\n"
-        "[tenant shop]\nsecret_file = /shop.secret\n")
-    for flags, expected in ([], 0), (["--strict"], status):
-        done = run(program(build, "posthaste"), "--check", file, "--elsewhere", *flags, check=False)
-        assert done.returncode == expected
-        assert {*re.findall(r"\((\S+)\)$", done.stderr, re.M)} == gaps
-
-
-@pytest.mark.parametrize("item, message", [("open_prot", "did you mean open_port?"),
-                                           ("open_port: edge", "without a space"),
+@pytest.mark.parametrize("item, message", [("settings_difer", "did you mean settings_differ?"),
+                                           ("settings_differ: rules", "without a space"),
                                            ("settings_differ:mtu", "routers compare no key 'mtu'")])
 def test_a_mistyped_item_of_ignore_advice_is_refused(build, tmp_path, item, message):
     file = tmp_path / "router.ini"

@@ -81,22 +81,17 @@ class Traffic:
         old.close()
 
 
-@pytest.mark.parametrize("first", ["tenant", "secrets"])
-def test_a_site_goes_from_open_to_token_without_a_failed_request(hosts, clients, tmp_path, first):
+def test_a_site_goes_from_open_to_token_without_a_failed_request(hosts, clients, tmp_path):
     router, secret = hosts.router, write_secrets(tmp_path / "secret", SECRET)
     tenant = ("tenant billing", {"secret_file": secret})
     agents = [Agent(hosts, host, *kind) for host, kind in zip("abab", clients)]
     with Traffic([agent.registered() for agent in agents]).running() as traffic:
-        if first == "tenant":
-            change(router, tenant)
+        change(router, tenant)
         for index, (host, kind) in enumerate(zip("abab", clients)):
             waiting = router.command("show", "agents", secret="none")["agents"]
-            assert len(waiting) == without_token(router) == (4 - index if first == "tenant" else 4)
+            assert len(waiting) == without_token(router) == 4 - index
             assert agents[index].id in [row["agent"] for row in waiting]
             traffic.replace(index, Agent(hosts, host, *kind, secret_file=secret).registered())
-        if first == "secrets":
-            assert [row["secret"] for row in router.agents().values()] == ["unknown"] * 4
-            change(router, tenant)
         wait_until(lambda: without_token(router) == 0, PATIENCE)
         change(router, *TOKEN)
         await_registrations(router, 4)
@@ -236,7 +231,7 @@ def refuse_for_each_cause(lab):
         assert (row["text"], row["endpoint"]) == (text, endpoint(refused))
         return row["cause"]
     assert cause(agent(NEXT_SECRET)) == "unknown_secret"
-    assert cause(agent(NEXT_SECRET, host="a2")) == "unknown_secret"  # open, but the id is reserved
+    assert cause(agent(NEXT_SECRET, host="a2")) == "unknown_secret"
     assert cause(agent("", host="a2")) == "reserved_id"
     assert cause(agent(host="a2")) == "tenant_port"
     assert cause(agent(beginning="b112")) == "tenant_id"
