@@ -154,7 +154,7 @@ def test_no_error_or_callback_shows_a_credential(host, dial):
 
 def test_no_command_prints_a_credential(host, lab):
     link = Link(lab, "--router", ", ".join(SECRET_ADDRESSES), "connect", "echo",
-                "--silence-timeout", 1, space=host.space, env=host.environment())
+                "--trust-anyone", "--silence-timeout", 1, space=host.space, env=host.environment())
     assert link.wait() == 1 and "wss://localhost:1/p," in link.text()
     words = "id", "--ruoter", SECRET_ADDRESSES[0]
     misused = Link(lab, *words, space=host.space)

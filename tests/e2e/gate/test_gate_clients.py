@@ -176,7 +176,7 @@ def test_a_wrong_certificate_is_refused_with_the_cause(host, lab):
         text = f"{url}: its certificate was rejected: {cause}"
         status, output = ask(host, "--router", url)
         assert status == 1 and output.startswith(f"posthaste-agent: {text}")
-        link = Link(lab, "--router", url, "connect", "echo", space=host.space,
+        link = Link(lab, "--router", url, "connect", "echo", "--trust-anyone", space=host.space,
                     env=host.environment())
         assert link.wait() == 1 and link.lines(text)
         assert gate.metric("opened_total") == 0
@@ -223,8 +223,8 @@ def test_c_and_the_link_take_files_with_any_name(host, lab):
          env=environment).offering()
     await_offers(host.router)
     data = os.urandom(3_000_000)
-    caller = Link(lab, *words, "connect", "copy", space=host.space, env=environment,
-                  stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    caller = Link(lab, *words, "connect", "copy", "--trust-anyone", space=host.space,
+                  env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
     assert caller.process.communicate(data, HANG_SECONDS)[0] == data
 
 
