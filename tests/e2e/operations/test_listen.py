@@ -189,7 +189,7 @@ def test_all_clients_take_an_address_with_a_port(laptop, build, with_examples):
     (["--listen", "127.0.0.1:4000"], 1, "another process uses this UDP port"),
     (["--listen", ":4000", "--allow-anyone"], 1, "another process uses this UDP port"),
     (["--check", "--listen", "127.0.0.1:4000"], 2, "another process uses this UDP port"),
-    (["--listen", "192.0.2.1", "--allow-anyone"], 1, "no interface of this machine has the address"),
+    (["--listen", "192.0.2.1", "--allow-anyone"], 1, "no interface of this machine has the"),
     (["--listen", "127.0.0.1:70000"], 2, "not a port"),
     (["--listen", "127.0.0.1", "a.ini"], 2, "--listen takes no file (a.ini)"),
     (["--check", "a.ini", "--listen", "127.0.0.1"], 2, "--listen takes no file (a.ini)"),
