@@ -10,7 +10,7 @@ from sim.clients.calls import Call
 from sim.clients.ports import Heir
 from sim.clients.processes import World
 from sim.clients.routers import SECURED_SITE
-from sim.clients.wire import ACK, REGISTER
+from sim.clients.wire import ACK, REGISTER, UNAUTHORISED
 
 LEASE = 10
 CONFLICT = 14
@@ -24,8 +24,10 @@ class Scene(World):
         super().__init__(1, core, lease=LEASE, changes=ISOLATED)
         self.offer, self.notices = offer, []
         self._notify = Notify(lambda context, error, text: self.notices.append(text))
+        self.clock.run(6)  # routers that start postpone tokens
         self.caller, self.former = self.join("a"), self.join("a", offer)
-        self.clock.run(4)
+        self.clock.run(1)
+        assert self.cluster.sessions[self.former.id].router == 0
 
     def join(self, tenant, *offers, **link):
         options = AgentOptions(secret_file=bytes(self.cluster.secret_files[tenant]),
@@ -107,7 +109,7 @@ def test_a_running_agent_leaves_a_port_that_its_nat_has_reused(scene):
     scene.clock.run(2)
     scene.former.kill()
     heir.inherit(scene.former)
-    assert scene.clock.run(2, lambda: scene.cluster.requests[-1][1:4] == (heir, 0, REGISTER))
+    assert scene.clock.run(2, lambda: scene.cluster.errors[UNAUTHORISED])
     scene.send_for(0.5)
     assert scene.cluster.errors[CONFLICT] == 1
     scene.assert_serves_only_its_tenant(heir)
