@@ -494,7 +494,7 @@ constexpr KeyRow kGeneralKeys[] = {
              .example = "10.9.0.0/24",
              .help = "Networks whose hosts may also read the status page and the output of the "
                      "show commands, including the agents, the log and the configuration. There "
-                     "is no authentication or TLS. Not set: only loopback."})),
+                     "is no authentication or TLS. Not set: only this host."})),
 };
 
 static_assert(std::ranges::is_sorted(kGeneralKeys, std::less{}, &KeyRow::section));

@@ -456,12 +456,13 @@ constexpr KeyRow kNamedSectionKeys[] = {
                                     .reloadable = true,
                                     .example = "scanner/virus",
                                     .help = "Capability to which messages are redirected."}),
-    field<&PolicyConfig::priority>({.name = "priority",
-                                    .min = 0,
-                                    .max = routing::kPolicyPriorityMax,
-                                    .reloadable = true,
-                                    .help = "If several policies match, the highest priority wins. "
-                                            "Ties go to the first policy in the file."}),
+    field<&PolicyConfig::priority>(
+        {.name = "priority",
+         .min = 0,
+         .max = routing::kPolicyPriorityMax,
+         .reloadable = true,
+         .help = "If several policies match, the highest priority wins. "
+                 "Ties go to the first policy in the file, but a mirror comes last."}),
     field<&PolicyConfig::enforce>(
         {.name = "enforce",
          .reloadable = true,

@@ -91,6 +91,7 @@ def two_machines(lab: Laboratory) -> tuple[McpTerminal, McpTerminal]:
     client_id, = re.findall(ID, client.type(make_key))
     server_id = re.findall(ID, server.type(serve.replace("CLIENT-ID", client_id)))[0]
     client.type(trust.replace("SERVER-ID", server_id))
+    shutil.copy(server.home / "mcp/router.secret", client.home / "mcp")
     return server, client
 
 

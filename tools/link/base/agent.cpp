@@ -78,13 +78,6 @@ std::string AgentOptions::router_list() const {
            std::ranges::to<std::string>();
 }
 
-bool AgentOptions::has_only_loopback() const {
-    return std::ranges::all_of(split_routers(routers), [](const std::string& router) {
-        return router.starts_with("127.") || router.starts_with("localhost") ||
-               router.starts_with("[::1]") || router == "::1";
-    });
-}
-
 Agent::Agent()
     : readable_([this] {
           ph_sockets_read(sockets_.get());

@@ -33,7 +33,6 @@ struct AgentOptions {
     [[nodiscard]] std::string tls_files() const;
     // For messages: without credentials.
     [[nodiscard]] std::string router_list() const;
-    [[nodiscard]] bool has_only_loopback() const;
 };
 
 // Routers know no such destination, or know that it has ended.
