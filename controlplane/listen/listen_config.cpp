@@ -63,7 +63,7 @@ unsigned http_port_beside(std::uint16_t udp_port) {
     return udp_port + distance <= UINT16_MAX ? udp_port + distance : udp_port - distance;
 }
 
-// An ini value cannot hold every path, so the tenant's secret_file is a placeholder.
+// An ini value cannot hold every path, so listen_config() replaces secret_file after parsing.
 std::string listen_ini(const ListenPorts& ports,
                        const ListenAdmission& admission,
                        const std::string& run_dir) {

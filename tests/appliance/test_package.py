@@ -577,7 +577,8 @@ def test_a_link_keeps_its_id_over_a_crash_and_an_upgrade(
 def test_the_command_of_a_link_is_confined(links: LinkServices) -> None:
     script = "echo $GREETING; id -u; touch own; ls; ls /var/lib/posthaste-link/*/key.pem; " \
              "grep -E '^(CapBnd|NoNewPrivs|Seccomp):' /proc/self/status"
-    links.start("shell", "expose test/shell --allow-anyone --env GREETING -- /bin/sh -s 'one word'",
+    links.start("shell",
+                "expose test/shell --allow-anyone --env GREETING -- /bin/sh -s 'one word'",
                 "GREETING=hi")
     caller = links.start("caller", "connect test/shell --trust-anyone --listen 3001")
     with links.connection(3001) as stream, stream.makefile() as output:
@@ -621,7 +622,7 @@ def test_a_reload_of_the_link_fails_with_a_wrong_line(links: LinkServices,
 
 
 @pytest.mark.parametrize("file, change", [
-    ("caller.conf", "sed -i 's|--trust-anyone|--trust /etc/posthaste-link/servers.txt|' caller.conf"),
+    ("caller.conf", f"sed -i 's|--trust-anyone|--trust {FOLDER}/servers.txt|' caller.conf"),
     ("caller.secret", "printf '%064d' 1 >caller.secret"),
     ("caller.secret", "rm caller.secret"),
     ("caller.key", "posthaste-link id --key-file caller.key")],
