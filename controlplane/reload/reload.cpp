@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "controlplane/reload/reload.h"
 
+#include <functional>
 #include <utility>
 
 #include "controlplane/cluster/keyring_file.h"
@@ -71,7 +72,9 @@ void Reload::read_file() {
             const auto keeps_mtus = [&running](const Config& jumbo) {
                 return running != nullptr && has_same_mtus(*running, jumbo);
             };
-            auto loaded = load_config(path, keeps_mtus).and_then(with_secrets);
+            auto loaded = load_config(path, keeps_mtus)
+                              .and_then(std::bind_front(with_default_secret_file, running))
+                              .and_then(with_secrets);
             auto errors = loaded.has_value() ? std::nullopt : std::optional(loaded.error().text);
             if (loaded.has_value()) {
                 next->config = std::move(*loaded);

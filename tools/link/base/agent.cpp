@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/link/base/agent.h"
 
-#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
