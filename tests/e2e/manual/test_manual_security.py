@@ -116,13 +116,13 @@ def site_under_traffic(lab):
     return Site(lab)
 
 
-def test_authentication_is_turned_on_without_a_failed_call(site):
-    add, _, wait, require, enforce = steps_of("Turn on authentication without downtime")
+def test_an_open_port_is_closed_without_a_failed_call(site):
+    add, _, wait, require, enforce = steps_of("Close an open port without downtime")
     listing = re.search("`posthastectl (show agents .*?)`", wait)[1].replace("PORT", "agents")
-    dry_run = re.sub("accept_from = .*\n", r"\g<0>enforce = no\n" if "`enforce = no`" in add
+    dry_run = re.sub("secret_file = .*\n", r"\g<0>enforce = no\n" if "`enforce = no`" in add
                      else r"\g<0>", site.secured)
-    open_ports = re.sub("(identity|source_check) = .*\n", "", dry_run)
-    assert "`identity = token` and `source_check = tag`" in require and "remove" in enforce
+    open_ports = dry_run.replace("[port agents]\n", "[port agents]\nidentity = open\n")
+    assert "Remove `identity = open`" in require and "remove" in enforce
     for order in ORDERS:
         site.reload(open_ports)  # the way back to an open cluster
         site.restart(order, has_secret=False)
@@ -171,15 +171,13 @@ def test_each_cluster_key_rotation_leaves_only_the_new_key(site):
 def test_a_keyring_is_added_within_the_timeout_of_calls(site):
     stop, start = code_blocks(MANUAL / "security.md", "add-a-keyring")
     for order in ORDERS:
-        for ini, strict_status in ((re.sub("keyring = .*\n", "", site.secured), 1),
-                                   (site.secured, 0)):
+        for ini in (re.sub("keyring = .*", "keyring = off", site.secured), site.secured):
             for machine in site.all:
                 machine.save(machine.INI, ini)
             site.everywhere(stop)
             site.everywhere(start)
-            site.first.run(site.gate.replace(" --strict", "").strip())
-            checked = site.first.run("posthastectl cluster check --strict", status=strict_status)
-            assert checked.count("no_keyring") == 3 * strict_status
+            site.first.type(site.gate)
+            assert len(site.ask("cluster keys list").get("keys", [])) == (ini == site.secured)
             site.flows()
         site.restart(order)
     assert site.failures() == []
@@ -198,10 +196,10 @@ def test_the_only_secret_is_revoked_also_at_a_router_that_was_down(site):
             machine.type(install)
         if returns_too_early:
             down.run("systemctl start posthaste")
-            site.await_everywhere("check", lambda answer: "secrets_differ" in str(answer))
-            checked = site.first.run(check.replace("60", "1").strip(), status=1)
-            assert "router host3 still accepts a secret of tenant shop" in checked
-            assert site.admits("old.secret", ROUTERS[2])
+            wait_until(lambda: "secret_revoked" in str(site.ask("check", down)), HANG_SECONDS,
+                       "the refusal", pause=0.1)
+            assert "secret_revoked" in site.first.run(check.replace("60", "1").strip(), status=1)
+            assert not site.admits("old.secret", ROUTERS[2])
             down.type(install)
         else:
             down.type(f"{install.splitlines()[0]}\nsystemctl start posthaste")
@@ -271,22 +269,22 @@ def test_gates_close_revoked_clients_and_prometheus_scrapes_everything(site):
             assert f"{job['job_name'].replace('-', '_')}_ready 1" in metrics
 
 
-def test_a_forgotten_line_shows_everywhere_until_it_is_marked_as_intended(site):
+def test_an_opened_port_shows_everywhere_until_it_is_marked_as_intended(site):
     first, third = site.first, site.all[2]
-    forgetful = site.ini.replace("identity = token\n", "")
-    third.save(third.INI, forgetful)
-    third.type(f"posthaste --check {third.INI}\nposthastectl reload")
-    assert "(open_port:agents)" in third.run(f"posthaste --check {third.INI} --strict", status=2)
+    opened = site.ini.replace("[port agents]\n", "[port agents]\nidentity = open\n")
+    third.save(third.INI, opened)
+    assert "port agents: anyone who reaches" in third.run(f"posthaste --check {third.INI}")
+    third.run("posthastectl reload")
     difference = "host3 has identity = open, and this router has identity = token"
-    checked = first.run("posthastectl cluster check --expect 3")
-    assert difference in checked and re.search("host3 +open_port", checked)
+    wait_until(lambda: difference in first.run("posthastectl cluster check --expect 3"),
+               HANG_SECONDS, pause=0.2)
     first.run("posthastectl cluster check --strict", status=1)
     assert difference in first.run("posthastectl check")
     assert difference in first.run("posthastectl check --strict", status=1).splitlines()[0]
     wait_until(lambda: difference in first.run("posthastectl show log"), HANG_SECONDS, pause=0.2)
-    assert 'posthaste_advice{code="settings_differ"} 1' in first.run("posthastectl show metrics")
+    assert 'posthaste_advice{code="settings_differ"} 2' in first.run("posthastectl show metrics")
     third.run("curl -sf http://127.0.0.1:9747/readyz")
 
-    third.save(third.INI, forgetful + code_blocks(MANUAL / "security.md", "intended-gaps")[0])
-    third.type(f"posthaste --check {third.INI} --strict\nposthastectl reload")
+    third.save(third.INI, opened + code_blocks(MANUAL / "security.md", "intended-gaps")[0])
+    third.type(f"posthaste --check {third.INI}\nposthastectl reload")
     first.type(f"{site.gate}posthastectl check --strict")
