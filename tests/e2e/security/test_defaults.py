@@ -189,7 +189,8 @@ def test_a_fabric_port_without_peers_accepts_no_router(lab):
     west.start()
     network.east.start()
     receiver, sender = network.registered("a1"), network.registered("b1")
-    wait_until(lambda: sender.send(receiver.id, b"unknown") and west.drops("foreign_router"), pause=0.05)
+    wait_until(lambda: sender.send(receiver.id, b"unknown") and west.drops("foreign_router"),
+               pause=0.05)
     assert receiver.receive(0.0) is None
 
 

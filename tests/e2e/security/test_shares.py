@@ -180,7 +180,7 @@ def test_a_tenant_that_fills_the_routes_at_all_routers_leaves_room_for_another(l
 
 
 def test_an_agent_that_uses_up_the_rate_of_registrations_keeps_nobody_out(lab):
-    cluster = steady_cluster(lab, 1, extra=[
+    cluster = steady_cluster(lab, 1, {"seeds": "10.9.0.1"}, extra=[
         *two_tenants(lab), ("agents", {"registrations_per_second": 10})]).start()
     greedy = agent_of(cluster, "guest")
     for tenant in ("guest", "shop", "shop"):
