@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A reload takes a right away while a stream uses it. The right is gone within 3 s."""
+"""A reload takes a right away while a stream uses it. The right is gone within 3 s, and a router
+that has missed the reload does not bring it back."""
 from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import partial
 
 from history.faults import Kind
+from history.ways import Damage
+from lab.site import edge_address
 from lab.site_faults import Fault
 
 from ..agents import VirtualProcesses
@@ -41,6 +44,27 @@ def revoke(right: str, site: VirtualSite, agents: VirtualProcesses) -> Fault:
     return Fault(caller.kill, provider.kill, change.undo, tenant.undo)
 
 
+def return_with_secret(number: int, site: VirtualSite, agents: VirtualProcesses) -> Fault:
+    secret = site.secret_files["d"] = site.new_secret("d")
+    tenant = site.faults.reconfigure(
+        {"tenant d": {"secret_file": secret, "ids": "d111*", "accept_from": "a"}}, *site.numbers)
+    provider = agents.guest("revoked", edge_address(number), tenant="d").opened()
+    caller = agents.guest("caller", edge_address(1), may_fail=True).opened()
+    stopped = site.faults.stop(number)
+    change = site.faults.reconfigure({"tenant d": {"secret_file": site.new_secret("d2")}},
+                                     *(other for other in site.numbers if other != number))
+    call = caller.call("request", provider.name, timeout=REVOCATION_SECONDS)
+    stopped.undo()
+    agents.clock.let_pass(REVOCATION_SECONDS)
+    router = site.routers[number]
+    agents.record.require(not call.arrivals, "revoked", f"{call.label} has arrived")
+    agents.record.require("secret_revoked" in router.findings(), "revoked",
+                          f"{router.name} accepts the secret")
+    return Fault(caller.kill, provider.kill, change.undo, tenant.undo)
+
+
 def kinds(_: Scenario) -> Iterator[Kind]:
     for right in ("secret", "tenant", "access"):
         yield Kind(f"reload removes the {right}", partial(revoke, right), seconds=0.0, pairs=False)
+    yield Kind("r2 returns with a revoked secret", partial(return_with_secret, 2),
+               Damage(down=(2,)), 0.0, pairs=False)
