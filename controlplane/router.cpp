@@ -177,6 +177,7 @@ std::expected<std::unique_ptr<Router>, std::string> Router::open(const RouterSta
             .and_then([&router] { return router->open_cluster(); })
             .and_then([&router, &start] {
                 router->add_operation(start.log_level);
+                router->add_monitoring();
                 return router->get<ReloadModule>().apply(Config(router->config_), start.policies);
             });
     if (!opened.has_value()) {
@@ -419,6 +420,15 @@ void Router::add_operation(std::optional<LogLevel> log_level) {
         {config_, clock_, get<StoreModule>(), cluster == nullptr ? nullptr : &cluster->cluster()});
     add<ReloadModule>({config_, clock_, modules_, *publisher_, builder_, policy, log_level});
     add<AdminModule>({config_, clock_, catalog(), modules_, events_, tables.rib()});
+}
+
+void Router::add_monitoring() {
+    auto& tables = get<Tables>();
+    const auto& workers = get<Workers>();
+    auto& policy = get<PolicyModule>();
+    auto& routes = get<RoutesModule>();
+    auto& agents = get<AgentsModule>();
+    auto* const cluster = modules_.find<ClusterModule>();
     add<MonitoringModule>({clock_, catalog(), modules_, workers});
     add<CyclesModule>({cycles_});
     add<GateAdviceModule>({config_, tables.rib()});

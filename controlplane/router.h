@@ -101,6 +101,7 @@ class Router {
     [[nodiscard]] Result open_devices();
     [[nodiscard]] Result open_cluster();
     void add_operation(std::optional<LogLevel> log_level);
+    void add_monitoring();
     // The part of a cycle that may run before the workers do.
     bool serve(std::uint64_t now_ms);
 

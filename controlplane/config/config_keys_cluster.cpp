@@ -37,7 +37,8 @@ constexpr KeyRow kClusterKeys[] = {
          .rule = TextRule::node,
          .example = "west-1",
          .help = "Name of this router in the cluster. It must be unique and must never change. Not "
-                 "set: [system] name if set, otherwise the name recorded in the store, otherwise "
+                 "set: [system] name if set, otherwise the name recorded in the store unless that "
+                 "is posthaste, otherwise "
                  "the host name."}),
     field<&ClusterConfig::port>(
         {.name = "port",
