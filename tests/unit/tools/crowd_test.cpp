@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "routing/frame/outer_layout.h"
+#include "routing/frame/register_flags.h"
 #include "tools/benchmark/crowd/agents.h"
 #include "tools/client/c/posthaste.h"
 
@@ -222,6 +223,9 @@ class Twins final : public Network {
         const std::uint8_t* data = nullptr;
         while (const std::size_t bytes = ph_core_output(core_.get(), &data)) {
             of_library.push_back(library_verifier_.checked({data, data + bytes}));
+            // The crowd's agents share their sockets.
+            auto& header = *reinterpret_cast<WireHeader*>(of_library.back().data());
+            header.flags = static_cast<std::uint16_t>(header.flags & ~routing::flag::new_socket);
         }
         for (Datagram& datagram : of_crowd_) {
             datagram = crowd_verifier_.checked(datagram);
