@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A register with the flag `new_socket` is refused while messages for another agent can reach it.
+#include "routing/frame/answer_flags.h"
 #include "routing/frame/register_flags.h"
 #include "tests/unit/controlplane/agents/registrar_fixture.h"
 
