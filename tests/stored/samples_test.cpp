@@ -115,9 +115,10 @@ class stored : public ::testing::TestWithParam<std::string> {
                                   const routing::AgentRecord& record) const {
         // clang-format off
         const auto [agent, port, ip, mac, udp_port, state, multi, epoch, moves, since, lease_ms,
-                    name, offers, owner, tenant, secret, keyless_extended] =
+                    name, offers, owner, tenant, secret, keyless_extended, is_stranger] =
             stored_from(rib, record, ports_);
         // clang-format on
+        EXPECT_FALSE(is_stranger) << "no sample has an agent behind a gate";
         const routing::Endpoint& endpoint = record.registration.endpoint;
         const routing::PortSources& sources = ports_[endpoint.port].sources;
         Names offer_texts;
