@@ -6,6 +6,7 @@ A router gets real frames over a veth pair. Python is slower than the router, so
 while the control thread waits for their common core. Throughput is based on the thread's CPU
 time, for cookie and register together. Needs root.
 """
+import contextlib
 import os
 import pathlib
 import socket
@@ -85,14 +86,24 @@ def main() -> int:
     parser.add_argument("--repeat", type=int, default=9, help="runs per mode (%(default)s)")
     parser.add_argument("--cores", type=int, nargs=2, default=[0, 1],
                         help="cores for the control thread and the worker (0 1)")
+    parser.add_argument("--against", type=pathlib.Path, metavar="BUILD",
+                        help="also measure the router of this build directory, in alternation")
     options = parser.parse_args()
-    with Laboratory(options.build) as lab:
-        bench = Bench(lab, options.cores)
+    with contextlib.ExitStack() as stack:
+        benches = [Bench(stack.enter_context(Laboratory(build)), options.cores)
+                   for build in (options.build, options.against) if build]
         os.sched_setaffinity(0, options.cores[:1])
-        runs = [[bench.rate(mode) for mode in MODES] for _ in range(options.repeat)]
-    medians = [statistics.median(rates) for rates in zip(*runs)]
-    for mode, rate in zip(MODES, medians):
-        print(f"{mode:6}{rate:9.0f}/s, {rate / medians[0]:.3f} of the throughput without a key")
+        runs = [{mode: [bench.rate(mode) for bench in benches] for mode in MODES}
+                for _ in range(options.repeat)]
+    medians = {mode: statistics.median(run[mode][0] for run in runs) for mode in MODES}
+    for mode, rate in medians.items():
+        share = rate / medians["open"]
+        line = f"{mode:6}{rate:9.0f}/s, {share:.3f} of the throughput without a key"
+        if options.against:
+            ratios = [run[mode][0] / run[mode][1] for run in runs]
+            line += (f"; {statistics.median(ratios):.3f} of the other build's"
+                     f" ({min(ratios):.3f} to {max(ratios):.3f})")
+        print(line)
     return 0
 
 

@@ -51,6 +51,7 @@ def test_a_router_on_sockets_has_the_stated_defaults(build, tmp_path):
             value = key["sockets"].partition(",")[0] if key["sockets"] else key["default"]
             stated[section, name] = value
     assert ("agents", "agents_max") in stated
+    assert stated.pop(("cluster", "keyring")).startswith("off on loopback")  # it has no cluster
     assert {(section, name): running[section].get(name) for section, name in stated} == stated
 
 
