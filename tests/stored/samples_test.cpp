@@ -10,6 +10,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 #include <set>
+#include <sstream>
 #include <string>
 #include <vector>
 
@@ -95,7 +96,12 @@ class stored : public ::testing::TestWithParam<std::string> {
         }
         ASSERT_EQ(files_, files_of(GetParam()));
         expected_ = Sample::parse(std::ifstream(copy_ / "expected.json"));
-        const auto config = load_config(copy_ / "router.ini");
+        std::ostringstream ini;
+        ini << std::ifstream(copy_ / "router.ini").rdbuf();
+        // The upgrade step for a port that was open by default.
+        std::string text = ini.str();
+        text.insert(text.find("role = edge\n"), "identity = open\n");
+        const auto config = parse_config(text, "router.ini");
         ASSERT_TRUE(config) << config.error().text;
         config_ = *config;
         ports_ = ports_of(config_);

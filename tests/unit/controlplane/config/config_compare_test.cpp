@@ -102,6 +102,7 @@ TEST(compare_configs, of_the_cluster_seeds_and_rates_change_while_it_runs) {
               (Lines{
                   "[cluster] address: (not set) -> 10.9.0.1: needs a restart",
                   "[cluster] profile: lan -> fast: needs a restart",
+                  "[cluster] keyring: (not set) -> off: needs a restart",
                   "[cluster] claims_max: 1048576 -> 2048: needs a restart",
                   "[cluster] discovery_rate: 1000 -> 7: needs a restart",
                   "[store] path: (not set) -> /var/lib/posthaste.db: needs a restart",

@@ -180,7 +180,7 @@ StoredAgent agent_in_all_tables(unsigned number) {
     StoredAgent agent = stored_agent(number);
     agent.since = number + 1;
     agent.owner.bytes[0] = 1;
-    agent.secret = number + 1;
+    agent.secret = number + 100;  // the lowest values are marks
     return agent;
 }
 
