@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <span>
 #include <sstream>
 #include <vector>
 
@@ -54,9 +55,6 @@ constexpr PrintOption kPrintOptions[] = {
 };
 
 std::string unknown_word(const std::string& word) {
-    if (word == "--strict") {
-        return "--strict was removed, because --check now always refuses those gaps; delete it";
-    }
     constexpr std::string_view known[] = {"--config",
                                           "--listen",
                                           "--secret-file",
@@ -286,6 +284,10 @@ void declare_options(CLI::App& app, Words& words, bool listens) {
 }  // namespace
 
 std::expected<Options, Answer> parse_options(int argc, const char* const* argv) {
+    if (std::ranges::contains(std::span(argv, argv + argc), std::string_view("--strict"))) {
+        return std::unexpected(refused(
+            "--strict was removed, because --check now always refuses those gaps; delete it"));
+    }
     CLI::App app(kDescription, "posthaste");
     HelpFormatter::install(app);
     Words words;

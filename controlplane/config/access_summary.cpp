@@ -109,7 +109,11 @@ std::string access_summary(const Config& config) {
         text += tenant_row(tenant);
     }
     if (has_agents_without_tenant(config)) {
-        text += row("agents without a tenant", "called by anyone", "");
+        const std::string offers = config.tenants.empty()
+                                       ? ""
+                                       : "; may offer any name that is not exclusive, and then get "
+                                         "its messages from all tenants";
+        text += row("agents without a tenant", "called by anyone" + offers, "");
     }
     return text;
 }

@@ -179,7 +179,7 @@ constexpr KeyRow kNamedSectionKeys[] = {
                  "holder while that agent is alive. token: a tenant's secret. key: a signature by "
                  "the key from which the agent's id is derived, which anyone can create.",
              .access_default = "token if there are tenants. Otherwise a socket port on loopback is "
-                               "open to its own host, and any other edge port requires the key"})),
+                               "open to its own host, and any other edge port must set identity"})),
     field<&PortConfig::require_cookie>({.name = "require_cookie",
                                         .reloadable = true,
                                         .compared = Compared::yes,

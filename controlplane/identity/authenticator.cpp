@@ -42,7 +42,8 @@ bool is_from_stranger(const ControlRequest& request) {
 // Whether the agent has all that its port and its id demand.
 std::expected<void, routing::RibError> check_demands(const routing::Registration& registration,
                                                      bool has_token,
-                                                     const PortConfig& port) {
+                                                     const PortConfig& port,
+                                                     bool peers_have_tenants) {
     const routing::AgentId& agent = registration.agent;
     const routing::Fingerprint& key = registration.credentials.owner;
     // The text fits in the answer to the shortest register with a key.
@@ -50,6 +51,11 @@ std::expected<void, routing::RibError> check_demands(const routing::Registration
         return unauthorised(RefusalCause::untrusted_client,
                             "a gate's remote clients need a tenant's secret, a client certificate, "
                             "or identity = open");
+    }
+    if (port.own_host_only && peers_have_tenants) {
+        return unauthorised(
+            RefusalCause::no_token,
+            "other routers have tenants: add them to this one, or set identity = open");
     }
     if (port.identity == IdentityMode::token && !has_token) {
         return unauthorised(
@@ -114,6 +120,14 @@ bool Authenticator::refuse_secrets(const std::set<std::uint64_t>& secrets) {
     return concerns;
 }
 
+bool Authenticator::follow_peers(bool have_tenants) {
+    const bool had_tenants = std::exchange(peers_have_tenants_, have_tenants);
+    const bool concerns = have_tenants && !had_tenants &&
+                          std::ranges::any_of(config_.ports, &PortConfig::own_host_only);
+    rules_version_ += concerns ? 1 : 0;
+    return concerns;
+}
+
 void Authenticator::note_changes(const Rules& next) {
     ports_changed_in_.resize(next.ports.size());
     for (std::size_t port = 0; port < rules_.ports.size(); ++port) {
@@ -162,7 +176,7 @@ Standing Authenticator::standing_of(const routing::AgentRecord& agent) const {
         if (standing != Standing::admitted) {
             return Standing::outdated;
         }
-    } else if (!check_demands(held, shown.tenant != 0, port) ||
+    } else if (!check_demands(held, shown.tenant != 0, port, peers_have_tenants_) ||
                (!port.regex_patterns && std::ranges::any_of(agent.offers, is_regex))) {
         return standing == Standing::renamed || standing == Standing::unruled ? Standing::unruled
                                                                               : Standing::refused;
@@ -314,11 +328,12 @@ std::expected<bool, routing::RibError> Authenticator::admit(const ControlRequest
         credentials.owner = routing::fingerprint_of(request.public_key);
     }
     wanted.is_stranger = is_from_stranger(request);
-    const Checked allowed = check_demands(wanted, !request.token.empty(), port).and_then([&] {
-        return tenants_.admit(request, wanted, port, rib_).and_then([&] {
-            return tenants_.check_exclusive(wanted);
+    const Checked allowed =
+        check_demands(wanted, !request.token.empty(), port, peers_have_tenants_).and_then([&] {
+            return tenants_.admit(request, wanted, port, rib_).and_then([&] {
+                return tenants_.check_exclusive(wanted);
+            });
         });
-    });
     if (!allowed) {
         return std::unexpected(allowed.error());
     }

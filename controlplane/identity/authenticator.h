@@ -59,6 +59,10 @@ class Authenticator {
     // See Tenants::set_revoked(). True: the standing of some agents may have changed.
     bool refuse_secrets(const std::set<std::uint64_t>& secrets);
 
+    // A port that is open only by default admits nobody while another router has tenants, whose
+    // messages its agents would get. True: the standing of some agents may have changed.
+    bool follow_peers(bool have_tenants);
+
     // Agents with a valid token are told to retry, until the secrets are known to be current.
     void postpone_tokens(bool postpones) noexcept { postpones_tokens_ = postpones; }
 
@@ -151,6 +155,7 @@ class Authenticator {
     std::uint64_t cycle_ms_ = 0;  // all requests of a cycle are served with the same time
     unsigned key_operations_ = 0;
     bool postpones_tokens_ = false;
+    bool peers_have_tenants_ = false;
     Counters counters_;
     Refusals refusals_;
     std::vector<routing::AgentId> changed_proofs_;

@@ -75,6 +75,13 @@ class IdentityModule final : public Module {
         }
     }
 
+    // See Authenticator::follow_peers(). Removes the agents that are no longer admitted.
+    void follow_peers(bool have_tenants) {
+        if (authenticator_.follow_peers(have_tenants)) {
+            review_.begin();
+        }
+    }
+
     [[nodiscard]] Ownership& ownership() noexcept { return ownership_; }
 
     [[nodiscard]] Authenticator& authenticator() noexcept { return authenticator_; }

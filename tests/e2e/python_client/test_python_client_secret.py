@@ -23,7 +23,8 @@ def test_a_secret_is_text_bytes_or_a_function_and_is_never_shown(shop, blocking)
                 assert "aaaaaaaa" not in repr(agent) + repr(vars(agent))
                 return {"" if blocking else "await"} agent.tenant_of(agent.id)
         old = {OLD!r}
-        for secret in old, old.encode(), lambda: old, "c" * 32, "short", old + "\\n", lambda: 1 / 0:
+        for secret in (old, old.encode(), lambda: old + "\\n", "c" * 32, "short", "a " + old,
+                       lambda: 1 / 0):
             say(outcome(asyncio.run, tenant_with(secret)))
         for options in dict(secret=7), dict(secret=old, secret_file="file"):
             try:

@@ -179,6 +179,27 @@ def test_a_router_without_the_key_does_not_join(lab):
     assert not cluster.peers(1) and not cluster.peers(2)
 
 
+def test_a_member_without_tenants_admits_nobody_beside_one_that_has_them(lab):
+    space, routers = lab.namespace("host"), []
+    for address in ("127.0.0.1", "127.0.0.2"):
+        socket_port = {"device": "socket", "addresses": address}
+        routers.append(lab.router(f"r{len(routers)}", [
+            ("port agents", socket_port),
+            ("port routers", socket_port | {"role": "fabric", "udp_port": 4748}),
+            ("cluster", {"address": address, "seeds": LOOPBACK})], space).start())
+    closed, forgotten = routers
+    agent = lab.agent(space, "127.0.0.2", "127.0.0.2")
+    agent.register(**HOUR)
+    closed.configure([*closed.sections, tenant(lab, "shop", SECRET)])
+    closed.command("reload")
+    wait_until(lambda: not forgotten.agents(), HANG_SECONDS, "the agent's removal")
+    refusal(agent)
+    assert "other routers have tenants" in str(forgotten.command("show", "refusals"))
+    forgotten.configure([*forgotten.sections, ("port agents", {"identity": "open"})])
+    forgotten.command("reload")
+    agent.register()
+
+
 def test_a_fabric_port_without_peers_accepts_no_router(lab):
     network = TwoRouters(lab)
     for router in (network.west, network.east):

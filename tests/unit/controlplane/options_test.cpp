@@ -126,6 +126,11 @@ TEST(options, a_check_for_elsewhere_is_a_check) {
               "posthaste: --elsewhere requires --check; see posthaste --help\n");
 }
 
+TEST(options, the_removed_option_strict_says_what_to_delete) {
+    EXPECT_TRUE(refusal({"--check", "--strict", "box.ini"}).contains("delete it"));
+    EXPECT_TRUE(refusal({"--check", "box.ini", "--strict"}).contains("delete it"));
+}
+
 TEST(options, values_are_checked) {
     EXPECT_EQ(refusal({"--exit-when-idle", "0", "a.ini"}),
               "posthaste: --exit-when-idle 0: allowed: a whole number, 1 to 3600000; "

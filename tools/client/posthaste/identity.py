@@ -52,6 +52,7 @@ def checked_secret(secret: str | bytes) -> bytes:
     if not isinstance(secret, (str, bytes, bytearray, memoryview)):
         raise TypeError(f"a secret is str or bytes, not {type(secret).__name__}")
     value = secret.encode(errors="surrogatepass") if isinstance(secret, str) else bytes(secret)
+    value = value.strip()  # the text of a secret file ends with a line break
     if not re.fullmatch(rb"[!-~]{32,256}", value):
         raise IdentityError("a secret has 32 to 256 printable ASCII characters without spaces")
     return value

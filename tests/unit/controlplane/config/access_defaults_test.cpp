@@ -176,7 +176,8 @@ TEST(access_summary, names_who_may_register_and_who_may_call_whom) {
         "  tenant shop: called only by shop (accept_from = shop)\n"
         "  tenant news: called by anyone (accept_from = @anyone)\n"
         "  tenant trial: called by anyone (accept_from = trial; enforce = no)\n"
-        "  agents without a tenant: called by anyone\n");
+        "  agents without a tenant: called by anyone; may offer any name that is not exclusive, "
+        "and then get its messages from all tenants\n");
 }
 
 }  // namespace
