@@ -280,7 +280,8 @@ def test_an_opened_port_shows_everywhere_until_it_is_marked_as_intended(site):
                HANG_SECONDS, pause=0.2)
     first.run("posthastectl cluster check --strict", status=1)
     assert difference in first.run("posthastectl check")
-    assert difference in first.run("posthastectl check --strict", status=1).splitlines()[0]
+    strict = first.run("posthastectl check --strict", status=1)
+    assert difference in strict and "differs between this router" in strict.splitlines()[0]
     wait_until(lambda: difference in first.run("posthastectl show log"), HANG_SECONDS, pause=0.2)
     assert 'posthaste_advice{code="settings_differ"} 2' in first.run("posthastectl show metrics")
     third.run("curl -sf http://127.0.0.1:9747/readyz")

@@ -102,7 +102,7 @@ def test_the_page_of_a_cluster_has_history_names_links_and_faults(lab):
     for number, listen in ((1, "127.0.0.1"), (2, "0.0.0.0:9000")):
         router = cluster.routers[number]
         router.configure([*router.sections, ("http", {"listen": listen,
-                                                     "allow_from": "10.9.0.0/24"})])
+                                                      "allow_from": "10.9.0.0/24"})])
     first = cluster.start().routers[1]
     sender = cluster.agent(1, name="Front desk", lease_ms=600_000)
     provider = cluster.agent(2, name=MARKUP, capabilities=["vision/ocr"], lease_ms=600_000)

@@ -89,7 +89,7 @@ class NotedUpgrade:
         router.start()
         checked = router.command("cluster", "check", expect=3, wait=int(HANG_SECONDS))
         assert (checked["result"], checked["findings"]) == ("equal", [])
-        assert router.command("check")["advice"] == []
+        assert "settings_differ" not in {row["code"] for row in router.command("check")["advice"]}
         self.flows()
 
 

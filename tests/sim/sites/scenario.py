@@ -104,7 +104,7 @@ class Scenario:
                           "source_check": None if self.tags else "strict"}}
         changes |= {} if self.store else {"store": None}
         changes |= {} if self.policy else {"policy passwords": None}
-        changes |= {f"tenant {tenant}": {"accept_from": "@anyone", **dict.fromkeys(RATE_LIMITS)}
+        changes |= {f"tenant {tenant}": dict.fromkeys(RATE_LIMITS) | {"accept_from": "@anyone"}
                     for tenant in ACCEPTED if not self.rules}
         if self.conditions:
             site.add_crowd()
