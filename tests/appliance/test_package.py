@@ -388,11 +388,11 @@ def assert_an_upgrade_waits(debian: Container, packages: str, unit: Unit, file: 
 
 @pytest.mark.parametrize("last_line, reason", [
     ("", "identity = open"),
-    ("[tenant shop]\nsecret_file = /shop.secret\n", "Permission denied")],
+    ("[tenant shop]\nsecret_file = /of-root.secret\n", "Permission denied")],
     ids=["open by accident", "secret of root"])
 def test_a_refused_file_fails_an_upgrade_and_the_router_keeps_running(
         debian: Container, ini: pathlib.Path, last_line: str, reason: str) -> None:
-    debian.shell("umask 077; printf '%064d' 1 >/shop.secret")
+    debian.shell("umask 077; printf '%064d' 1 >/of-root.secret")
     refused = re.sub(r"\[tenant default]\n.*\n|identity = open\n", "", ini.read_text()) + last_line
     assert_an_upgrade_waits(debian, ROUTER, Unit(debian, "posthaste"), ini, refused, reason)
 
