@@ -17,4 +17,15 @@ inline void append_hex(std::string& text, std::uint8_t byte) {
     text.append(&digits[1], 2);
 }
 
+// The bytes of pairs of hexadecimal digits.
+[[nodiscard]] inline std::string bytes_of_hex(const std::string& digits) {
+    std::string bytes;
+    for (std::size_t at = 0; at + 1 < digits.size(); at += 2) {
+        std::uint8_t byte = 0;
+        std::from_chars(&digits[at], &digits[at] + 2, byte, 16);
+        bytes.push_back(static_cast<char>(byte));
+    }
+    return bytes;
+}
+
 }  // namespace posthaste::routing

@@ -38,8 +38,16 @@ inline constexpr std::size_t kCapabilityNameMax = 100;  // bytes
     return (id.bytes[8] & 0xe0U) == 0xe0;
 }
 
-// The key in the Fib of the capability with this id, for which is_capability_id() must hold. One to
-// one: the variant bit that 111 overwrites moves to the version field, which is always 5.
+// The id under which the tables have the subscribers of a capability, apart from its providers. Its
+// UUID version is 6, so no frame can address it, and no choice of a provider finds a subscriber.
+[[nodiscard]] inline AgentId topic_id(AgentId id) noexcept {
+    id.bytes[6] ^= 0x30U;
+    id.bytes[15] ^= 1U;  // for tables that take the last bytes as a hash
+    return id;
+}
+
+// The key in the Fib of a capability's id or topic_id(). One to one: the variant bit that 111
+// overwrites moves to the version field, which is below 8.
 [[nodiscard]] inline AgentId capability_key(const AgentId& id) noexcept {
     AgentId key = id;
     key.bytes[6] = static_cast<std::uint8_t>(key.bytes[6] | (id.bytes[8] & 0x20U) << 2);

@@ -113,6 +113,12 @@ class FlowCache {
         return folded_product(key ^ seed_, factor_);
     }
 
+    // Xor it into a key, to keep the conversations of an `owner` apart from all others. It is
+    // secret, and 0 for owner 0.
+    [[nodiscard]] std::uint64_t salt_of(std::uint16_t owner) const noexcept {
+        return owner * factor_;
+    }
+
     void prefetch(std::uint64_t hash) const noexcept {
         const Set& set = set_of(hash);
         prefetch_line(&set);

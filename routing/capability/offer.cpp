@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "routing/capability/offer.h"
 
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
@@ -32,6 +33,16 @@ std::string_view name_of(OfferKind kind) noexcept {
             return "regex";
     }
     return "";
+}
+
+bool has_subscription(std::span<const Offer> offers) noexcept {
+    return std::ranges::any_of(offers, &Offer::is_subscription);
+}
+
+void mark_subscriptions(std::span<Offer> offers, bool subscribes) noexcept {
+    for (Offer& offer : offers) {
+        offer.is_subscription = subscribes && offer.has_subscription_numbers();
+    }
 }
 
 std::expected<Offer, std::string> offer_from_text(std::string_view text) {
@@ -70,6 +81,9 @@ std::vector<Offer> offers_from_texts(std::span<const std::string> texts) {
 
 std::string to_text(const Offer& offer) {
     std::string text = offer.kind == OfferKind::name ? "" : std::string(name_of(offer.kind)) + ' ';
+    if (offer.is_subscription) {
+        return text + '+' + offer.text;
+    }
     text += offer.text;
     if (offer.priority != kProviderPriorityDefault) {
         text += '@' + std::to_string(offer.priority);
@@ -80,12 +94,12 @@ std::string to_text(const Offer& offer) {
     return text;
 }
 
-AgentId offer_id(OfferKind kind, std::string_view text) {
-    if (kind == OfferKind::name) {
-        return capability_id(text);
-    }
-    // Cannot collide with the id of a name, since names have no blanks.
-    return capability_id(std::string(name_of(kind)) + ' ' + std::string(text));
+AgentId offer_id(OfferKind kind, std::string_view text, bool is_subscription) {
+    // The id of a pattern cannot collide with that of a name, since names have no blanks.
+    const AgentId id = kind == OfferKind::name
+                           ? capability_id(text)
+                           : capability_id(std::string(name_of(kind)) + ' ' + std::string(text));
+    return is_subscription ? topic_id(id) : id;
 }
 
 }  // namespace posthaste::routing

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Offer: a capability, or a pattern of capability names, that an agent provides, with priority and
-// weight.
+// weight; or a subscription to one, which gets only publications.
 #pragma once
 
 #include <cstdint>
@@ -25,9 +25,20 @@ struct Offer {
     std::uint16_t priority = kProviderPriorityDefault;
     std::uint16_t weight = kProviderWeightDefault;
     std::string text;
+    bool is_subscription = false;  // then has_subscription_numbers() holds
+
+    // Claims and stored sessions have a subscription as the least preferred offer, which any
+    // release can read. One flag of the agent says that such offers are subscriptions.
+    [[nodiscard]] bool has_subscription_numbers() const noexcept {
+        return priority == 0 && weight == 1;
+    }
 
     friend bool operator==(const Offer&, const Offer&) = default;
 };
+
+// The flag that is kept beside an agent's offers, and how it is applied to them again.
+[[nodiscard]] bool has_subscription(std::span<const Offer> offers) noexcept;
+void mark_subscriptions(std::span<Offer> offers, bool subscribes) noexcept;
 
 // An offer in the Rib's records, in 8 bytes. `number` is that of the text in OfferNames.
 struct HeldOffer {
@@ -50,10 +61,11 @@ struct OfferChange {
 [[nodiscard]] std::expected<Offer, std::string> offer_from_text(std::string_view text);
 // Skips invalid texts.
 [[nodiscard]] std::vector<Offer> offers_from_texts(std::span<const std::string> texts);
-// The same notation, without default values. A pattern has its kind and a blank in front.
+// The same notation, without default values. A pattern has its kind and a blank in front, and a
+// subscription a plus sign.
 [[nodiscard]] std::string to_text(const Offer& offer);
 
-// For names: capability_id(). For patterns: an id that no name has.
-[[nodiscard]] AgentId offer_id(OfferKind kind, std::string_view text);
+// For names: capability_id(), or its topic_id(). For patterns: an id that no name has.
+[[nodiscard]] AgentId offer_id(OfferKind kind, std::string_view text, bool is_subscription = false);
 
 }  // namespace posthaste::routing

@@ -15,20 +15,23 @@ constexpr std::size_t kRecentNames = 32'768;
 OfferNames::OfferNames(const KeyHash::Key& key)
     : by_id_(kNameBucketsAtStart, KeyedIdHash{KeyHash(key)}), recent_(kRecentNames) {}
 
-AgentId OfferNames::id_of(OfferKind kind, std::string_view text) const {
-    std::uint32_t& number = recent_[std::hash<std::string_view>{}(text) % kRecentNames];
-    if (number != 0 && !text.empty() && at(number).kind == kind && at(number).text == text) {
+AgentId OfferNames::id_of(OfferKind kind, std::string_view text, bool is_subscription) const {
+    std::uint32_t& number =
+        recent_[(std::hash<std::string_view>{}(text) + (is_subscription ? 1 : 0)) % kRecentNames];
+    if (number != 0 && !text.empty() && at(number).kind == kind && at(number).text == text &&
+        at(number).is_subscription == is_subscription) {
         return at(number).id;
     }
-    const AgentId id = offer_id(kind, text);
+    const AgentId id = offer_id(kind, text, is_subscription);
     number = find(id);
     return id;
 }
 
 std::expected<std::uint32_t, std::string> OfferNames::hold(OfferKind kind,
                                                            std::string_view text,
-                                                           const TableUser& user) {
-    const AgentId id = id_of(kind, text);
+                                                           const TableUser& user,
+                                                           bool is_subscription) {
+    const AgentId id = id_of(kind, text, is_subscription);
     const auto [at, added] = by_id_.try_emplace(id, 0);
     if (!added) {
         Name& name = names_[at->second - 1];
@@ -49,8 +52,12 @@ std::expected<std::uint32_t, std::string> OfferNames::hold(OfferKind kind,
     at->second = free_.back();
     free_.pop_back();
     table_of(kind).add(user);
-    names_[at->second - 1] = {
-        .id = id, .kind = kind, .user = user, .text = std::string(text), .holders = 1};
+    names_[at->second - 1] = {.id = id,
+                              .kind = kind,
+                              .is_subscription = is_subscription,
+                              .user = user,
+                              .text = std::string(text),
+                              .holders = 1};
     return at->second;
 }
 
@@ -62,8 +69,8 @@ void OfferNames::release(std::uint32_t number) {
     }
 }
 
-std::uint32_t OfferNames::find(OfferKind kind, std::string_view text) const {
-    const std::uint32_t number = find(id_of(kind, text));
+std::uint32_t OfferNames::find(OfferKind kind, std::string_view text, bool is_subscription) const {
+    const std::uint32_t number = find(id_of(kind, text, is_subscription));
     return number != 0 && at(number).kind == kind && at(number).text == text ? number : 0;
 }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// OfferNames: stores the text of each offer once, under a small number. Control thread only.
+// OfferNames: stores the text of each offer once, under a small number. Subscriptions to a text
+// have another number than its providers. Control thread only.
 //
 // Counts how many of the Rib's records use a text. A text without users keeps its number until
 // free(), so that code that handles the Rib's changes later can still read it.
@@ -25,6 +26,7 @@ class OfferNames {
     struct Name {
         AgentId id;  // offer_id()
         OfferKind kind = OfferKind::name;
+        bool is_subscription = false;
         bool is_contested = false;  // some agents have it who may not offer it
         TableUser user{};           // the first; it has taken the place until the last user is gone
         std::string text;
@@ -38,10 +40,13 @@ class OfferNames {
     // Adds a user of the text and returns its number. The error: another text has the same id.
     [[nodiscard]] std::expected<std::uint32_t, std::string> hold(OfferKind kind,
                                                                  std::string_view text,
-                                                                 const TableUser& user = {});
+                                                                 const TableUser& user = {},
+                                                                 bool is_subscription = false);
     void release(std::uint32_t number);
     // 0: not offered, or another text has the same id.
-    [[nodiscard]] std::uint32_t find(OfferKind kind, std::string_view text) const;
+    [[nodiscard]] std::uint32_t find(OfferKind kind,
+                                     std::string_view text,
+                                     bool is_subscription = false) const;
     [[nodiscard]] std::uint32_t find(const AgentId& id) const;
 
     [[nodiscard]] const Name& at(std::uint32_t number) const { return names_[number - 1]; }
@@ -82,7 +87,7 @@ class OfferNames {
     }
 
   private:
-    [[nodiscard]] AgentId id_of(OfferKind kind, std::string_view text) const;
+    [[nodiscard]] AgentId id_of(OfferKind kind, std::string_view text, bool is_subscription) const;
 
     SharedTable names_table_;
     SharedTable patterns_table_;

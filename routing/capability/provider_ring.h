@@ -25,6 +25,7 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <vector>
 
 #include "routing/base/agent_id.h"
 #include "routing/base/mix.h"
@@ -146,14 +147,18 @@ class ProviderRing {
 
     [[nodiscard]] std::uint32_t bits() const noexcept { return bits_; }
 
-    // Calls visit(RingPoint) for all points, in ascending order.
+    // Calls visit(RingPoint) for all points, in ascending order. It allocates: a loop for each
+    // bucket would be mispredicted every few points.
     template <typename Visit>
     void for_each(const Visit& visit) const {
         const ProviderRing ring = *this;  // stays in registers, whatever `visit` writes
-        for (std::uint32_t bucket = 0, at = 0; at < ring.count_; ++bucket) {
-            for (const std::uint32_t end = ring.starts_[bucket + 1]; at < end; ++at) {
-                visit(ring.point(bucket, at));
-            }
+        std::vector<std::uint32_t> begun(ring.count_ + 1);  // the bucket that a point begins, or 0
+        for (std::uint32_t bucket = 0; ring.count_ != 0 && bucket < 1U << ring.bits_; ++bucket) {
+            begun[ring.starts_[bucket]] = bucket;
+        }
+        for (std::uint32_t bucket = 0, at = 0; at < ring.count_; ++at) {
+            bucket = std::max(bucket, begun[at]);
+            visit(ring.point(bucket, at));
         }
     }
 
@@ -169,6 +174,36 @@ class ProviderRing {
 
     [[nodiscard]] const std::uint32_t* words() const noexcept {
         return starts_ + starts_for(bits_);
+    }
+
+    // The nearest of the providers whose row may_win(). It has no branch for each point, so it
+    // suits a ring in which most cannot win. RingPoint::kEnd: none is found in `buckets_max`
+    // buckets, or there is a tie.
+    template <typename MayWin>
+    [[nodiscard]] std::uint32_t sweep(const RingKey& key,
+                                      std::uint32_t buckets_max,
+                                      const MayWin& may_win) const noexcept {
+        constexpr std::uint64_t kFar = std::uint64_t{1} << 63;
+        const std::uint32_t buckets = 1U << bits_;
+        std::uint64_t least = kFar;
+        std::uint64_t second = kFar;
+        std::uint32_t winner = RingPoint::kEnd;
+        std::uint32_t bucket = bucket_of(key.position);
+        for (std::uint32_t swept = 1; swept <= buckets_max; ++swept) {
+            for (std::uint32_t at = starts_[bucket]; at < starts_[bucket + 1]; ++at) {
+                const RingPoint next = point(bucket, at);
+                const std::uint64_t distance =
+                    key.distance(next.position) | std::uint64_t{!may_win(next.provider)} << 63;
+                winner = distance < least ? next.provider : winner;
+                second = std::min(second, std::max(least, distance));
+                least = std::min(least, distance);
+            }
+            bucket = (bucket + 1) & (buckets - 1);
+            if (swept == buckets || (bucket << (32 - bits_)) - key.position > least) {
+                return least == second ? RingPoint::kEnd : winner;
+            }
+        }
+        return RingPoint::kEnd;
     }
 
     // The two steps that prefetch what a lookup usually reads. The second reads what the first has

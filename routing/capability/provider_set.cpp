@@ -7,19 +7,24 @@
 #include <vector>
 
 #include "routing/base/malloc_bytes.h"
+#include "routing/capability/tenant_parts.h"
 
 namespace posthaste::routing {
 
 ProviderSet::ProviderSet(std::shared_ptr<const ProviderRun> base,
-                         std::shared_ptr<const ProviderLayer> layer) noexcept
+                         std::shared_ptr<const ProviderLayer> layer,
+                         std::shared_ptr<const TenantParts> parts) noexcept
     : rings_{base->all, base->local},
       rows_(base->rows.data()),
       base_rows_(base->totals.count),
       base_(std::move(base)),
-      layer_(std::move(layer)) {
-    local_running_ = totals().local_running;
+      layer_(std::move(layer)),
+      parts_(std::move(parts)) {
+    local_running_ = totals().local_running & 0x7fffffff;
+    is_shared_ = parts_ != nullptr ? 1 : 0;
+    tenant_ = providers().empty() ? 0 : providers()[0].tenant;
     if (layer_ != nullptr) {
-        recent_rings_ = {layer_->recent().all, layer_->recent().local};
+        recent_ = &layer_->recent();
         recent_rows_ = layer_->recent().rows.data();
         removed_ = layer_->removed_bits();
     }
@@ -35,7 +40,10 @@ std::unique_ptr<const ProviderSet> ProviderSet::make(const ProviderSet* before,
             source.more = before->layer_->recent().rows;
         }
     }
-    return std::make_unique<const ProviderSet>(ProviderRun::make(source, changes), nullptr);
+    return std::make_unique<const ProviderSet>(
+        ProviderRun::make(source, changes),
+        nullptr,
+        TenantParts::after(before, changes, TenantParts::Layers::merge));
 }
 
 std::unique_ptr<const ProviderSet> ProviderSet::update(const ProviderSet& before,
@@ -44,7 +52,10 @@ std::unique_ptr<const ProviderSet> ProviderSet::update(const ProviderSet& before
     if (layer->rows() == 0) {
         layer.reset();  // all that came has gone again
     }
-    return std::make_unique<const ProviderSet>(before.base_, std::move(layer));
+    return std::make_unique<const ProviderSet>(
+        before.base_,
+        std::move(layer),
+        TenantParts::after(&before, changes, TenantParts::Layers::keep));
 }
 
 std::unique_ptr<const ProviderSet> ProviderSet::make_union(
@@ -113,13 +124,19 @@ std::size_t ProviderSet::available(const RouterMask& mask) const noexcept {
     return all;
 }
 
+bool ProviderSet::is_worn() const noexcept {
+    return (layer_ != nullptr && layer_->is_worn()) || (parts_ != nullptr && parts_->is_worn());
+}
+
 std::size_t ProviderSet::memory_bytes() const noexcept {
     return sizeof(ProviderSet) + ProviderRun::kOwnerBytes + base_->bytes +
-           (layer_ == nullptr ? 0 : layer_->memory_bytes());
+           (layer_ == nullptr ? 0 : layer_->memory_bytes()) +
+           (parts_ == nullptr ? 0 : parts_->memory_bytes());
 }
 
 std::size_t ProviderSet::allocated_bytes() const noexcept {
-    return memory_bytes() - base_->bytes + malloc_bytes(base_->bytes);
+    return memory_bytes() - base_->bytes + malloc_bytes(base_->bytes) +
+           (parts_ == nullptr ? 0 : parts_->allocated_bytes() - parts_->memory_bytes());
 }
 
 }  // namespace posthaste::routing

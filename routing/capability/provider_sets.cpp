@@ -5,6 +5,7 @@
 
 #include "routing/base/check.h"
 #include "routing/capability/provider_memory.h"
+#include "routing/capability/tenant_parts.h"
 
 namespace posthaste::routing {
 
@@ -12,9 +13,8 @@ namespace {
 
 std::uint64_t planned_bytes_of(const ProviderSet& set) noexcept {
     const std::size_t here = set.local().size();
-    return estimate_providers(here,
-                              set.providers().size() - here,
-                              set.by_tenant() != nullptr ? set.by_tenant()->tenants().count() : 1);
+    return estimate_providers(
+        here, set.providers().size() - here, set.is_shared() ? set.parts().all().size() : 1);
 }
 
 }  // namespace

@@ -54,6 +54,11 @@ class ProviderSets {
                                        std::memory_order_release);
     }
 
+    // Marks the set as that of a pattern, or of a union of patterns.
+    void set_of_patterns(std::uint32_t number, bool lacks_patterns) noexcept {
+        set_listeners(number, kOfPatterns, lacks_patterns);
+    }
+
     // Frees sets and numbers whose grace period is over.
     void reclaim();
 
@@ -78,18 +83,38 @@ class ProviderSets {
         return number > capacity_ ? nullptr : slots_[number].set.load(std::memory_order_acquire);
     }
 
-    // For a message to all.
-    [[nodiscard]] Listeners listeners(std::uint32_t number) const noexcept {
+    // For a publication, by the sets of the name's id and of its topic_id(); 0: there is none.
+    // Patterns that serve the id are ignored, since the topic's patterns include them.
+    [[nodiscard]] Listeners listeners(std::uint32_t of_id, std::uint32_t of_topic) const noexcept {
+        Listeners found{.providers = read_exact(of_id), .subscribers = read_exact(of_topic)};
+        const std::uint32_t number = found.providers != nullptr ? of_id : of_topic;
         if (number > capacity_) {
-            return {};
+            return found;
         }
-        std::uint32_t more = slots_[number].listeners.load(std::memory_order_acquire);
-        const ProviderSet* by_pattern = read(more & kCapacityMax);
-        if (more != 0 && by_pattern == nullptr) [[unlikely]] {  // it may just have been replaced
-            more = slots_[number].listeners.load(std::memory_order_acquire);
-            by_pattern = read(more & kCapacityMax);
+        const auto read_patterns = [&] {
+            const std::uint32_t more = slots_[number].listeners.load(std::memory_order_acquire);
+            found.by_pattern = read((more & kOfPatterns) != 0 ? number : more & kCapacityMax);
+            found.lacks_patterns = (more & kLacksPatterns) != 0;
+            return more == 0 || found.by_pattern != nullptr;
+        };
+        if (!read_patterns()) [[unlikely]] {  // the set may just have been replaced
+            read_patterns();
         }
-        return {read(number), by_pattern, (more & kLacksPatterns) != 0};
+        return found;
+    }
+
+    // Like read(), but null for a set of patterns.
+    [[nodiscard]] const ProviderSet* read_exact(std::uint32_t number) const noexcept {
+        const ProviderSet* const set = read(number);
+        return set != nullptr &&
+                       (slots_[number].listeners.load(std::memory_order_acquire) & kOfPatterns) == 0
+                   ? set
+                   : nullptr;
+    }
+
+    // Whether a limit has left out patterns that match the names of this set.
+    [[nodiscard]] bool lacks_patterns(std::uint32_t number) const noexcept {
+        return (slots_[number].listeners.load(std::memory_order_acquire) & kLacksPatterns) != 0;
     }
 
     // Changes whenever a set is published under this number, modulo 2^32. To cache a choice: read
@@ -102,6 +127,7 @@ class ProviderSets {
 
   private:
     static constexpr std::uint32_t kLacksPatterns = 1U << 31;
+    static constexpr std::uint32_t kOfPatterns = 1U << 30;
 
     struct alignas(16) Slot {
         std::atomic<const ProviderSet*> set{nullptr};

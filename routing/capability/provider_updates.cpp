@@ -6,6 +6,8 @@
 #include <optional>
 #include <utility>
 
+#include "routing/capability/tenant_parts.h"
+
 namespace posthaste::routing {
 
 namespace {
@@ -19,8 +21,8 @@ std::size_t layer_work_of(const ProviderSet* set) noexcept {
     return set == nullptr ? 0 : layer_rows_of(*set) * ProviderUpdates::kWorkPerChange / 4;
 }
 
-bool has_worn_layer(const ProviderSet& set) noexcept {
-    return set.layer() != nullptr && set.layer()->is_worn();
+std::size_t copied_for_parts(const ProviderSet& set) noexcept {
+    return set.is_shared() ? set.parts().copied() : 0;
 }
 
 }  // namespace
@@ -58,7 +60,8 @@ ProviderUpdates::Step ProviderUpdates::step(const ProviderSet* now, const MergeE
         return made;
     }
     const std::size_t size = now == nullptr ? 0 : now->providers().size() + layer_work_of(now);
-    if (!executor || size + kWorkPerChange * waiting_.size() <= kStepMergeMax) {
+    const std::size_t copies = now != nullptr && now->is_shared() ? 2 : 1;
+    if (!executor || copies * (size + kWorkPerChange * waiting_.size()) <= kStepMergeMax) {
         return make_base(now);
     }
     // A few changes do not wait for the merge.
@@ -84,7 +87,7 @@ ProviderUpdates::Step ProviderUpdates::step_beside_merge(const ProviderSet* now)
         made.set = merge->since.empty() ? std::move(merge->result)
                                         : ProviderSet::update(*merge->result, merge->since);
         spent_ = 0;
-        worn_ = has_worn_layer(*made.set);
+        worn_ = made.set->is_worn();
     } else if (now != nullptr && merge_->changes.empty() && !waiting_.empty() &&
                merge_->since.size() + waiting_.size() <= kStepChangesMax) {
         made = make_layer(*now);
@@ -110,10 +113,10 @@ ProviderUpdates::Step ProviderUpdates::make_layer(const ProviderSet& now) {
         waiting_.erase(waiting_.begin(), end);
     }
     made.set = ProviderSet::update(now, made.shown);
-    made.copied = layer_rows_of(now);
+    made.copied = layer_rows_of(now) + copied_for_parts(*made.set);
     made.applied = made.shown.size();
     spent_ += static_cast<std::uint32_t>(layer_rows_of(*made.set));
-    worn_ = has_worn_layer(*made.set);
+    worn_ = made.set->is_worn();
     return made;
 }
 
@@ -121,7 +124,7 @@ ProviderUpdates::Step ProviderUpdates::make_base(const ProviderSet* now) {
     Step made;
     made.shown = std::exchange(waiting_, {});
     made.set = ProviderSet::make(now, made.shown);
-    made.copied = made.set->providers().size() + layer_work_of(now);
+    made.copied = made.set->providers().size() + layer_work_of(now) + copied_for_parts(*made.set);
     made.applied = made.shown.size();
     spent_ = 0;
     worn_ = false;

@@ -265,6 +265,10 @@ struct OldOuter {
                                           std::span<const std::uint8_t> tlvs,
                                           std::uint16_t reasons = 0) noexcept;
 
+// The capability name in the header; empty if there is none. `frame` is the first segment.
+[[nodiscard]] std::string_view capability_name_in(std::span<const std::uint8_t> frame,
+                                                  const FrameView& view) noexcept;
+
 // Sets all lengths and checksums of a frame in one piece whose payload has changed. An absent UDP
 // checksum stays absent.
 void set_payload_bytes(std::uint8_t* frame, FrameView view, std::size_t bytes) noexcept;

@@ -172,6 +172,8 @@ enum class Tlv : std::uint8_t {
     retry_ms = 51,          // u32, in an error: when the sender should ask again
     age_ms = 52,            // u32: of a process with a key; in an error, of the id's holder
     drained = 58,           // empty, in an ack: the agent is not chosen for capabilities
+    missing = 62,           // u8, in an error: Missing
+    call_age = 63,          // u32, in a query: ms since the call began
     left_out = 75,          // empty, in an error: not all listeners have got the message to all
     removed = 255,          // skipped; replaces a TLV that is no longer valid
 };

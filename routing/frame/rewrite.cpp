@@ -244,6 +244,18 @@ std::size_t answer_in_place(std::span<std::uint8_t> frame,
     return bare + tlvs.size();
 }
 
+std::string_view capability_name_in(std::span<const std::uint8_t> frame,
+                                    const FrameView& view) noexcept {
+    TlvReader tlvs(frame.subspan(view.message, view.header_bytes).subspan(kHeaderBytesMin));
+    while (tlvs.next()) {
+        if (tlvs.type() == static_cast<std::uint8_t>(Tlv::capability_name)) {
+            const auto name = tlvs.value();
+            return {reinterpret_cast<const char*>(name.data()), name.size()};
+        }
+    }
+    return {};
+}
+
 void set_payload_bytes(std::uint8_t* frame, FrameView view, std::size_t bytes) noexcept {
     view.payload_bytes = static_cast<std::uint16_t>(bytes);
     reinterpret_cast<WireHeader*>(frame + view.message)->payload_length = view.payload_bytes;

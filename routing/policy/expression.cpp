@@ -351,6 +351,17 @@ bool may_have_anchor(const Expression& expression) {
     return result != HS_SUCCESS;
 }
 
+bool may_ignore_line_ends(std::string_view text) noexcept {
+    for (std::size_t at = text.find("(?"); at != std::string_view::npos;
+         at = text.find("(?", at + 1)) {
+        const std::size_t end = text.find_first_not_of("imsx", at + 2);
+        if (end != std::string_view::npos && text[end] == '-') {  // it may switch the mode off
+            return true;
+        }
+    }
+    return text.contains(R"(\A)") || text.contains(R"(\z)") || text.contains(R"(\Z)");
+}
+
 EndDependence end_dependence_of(std::string_view text) noexcept {
     EndDependence dependence = EndDependence::none;
     for (std::size_t at = 0; at < text.size(); ++at) {

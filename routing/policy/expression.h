@@ -61,6 +61,10 @@ inline constexpr std::size_t kPropertyPositions = 64;
 // False only if Hyperscan finds none of `^`, `$`, `\A`, `\z` and `\Z` in the expression.
 [[nodiscard]] bool may_have_anchor(const Expression& expression);
 
+// False: in multiline mode, each of its anchors matches at every line end. True may be wrong, as
+// for a quoted `\A`.
+[[nodiscard]] bool may_ignore_line_ends(std::string_view text) noexcept;
+
 // How a match may depend on where the text ends, in rising order. A match of other expressions
 // remains one if bytes are appended to the text.
 enum class EndDependence : std::uint8_t {

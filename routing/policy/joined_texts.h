@@ -3,7 +3,8 @@
 // as scanning several hundred bytes.
 //
 // A separator without word characters follows each text. So a rule without anchors that matches a
-// text also matches the whole. The reverse is not true: a match may span texts. A joined scan
+// text also matches the whole. So does a rule with `^` or `$`, if the separators are line ends and
+// it is compiled for several lines. The reverse is not true: a match may span texts. A joined scan
 // therefore only proves that nothing matches, and single scans decide everything else.
 #pragma once
 
@@ -26,7 +27,8 @@ class JoinedTexts {
     static constexpr std::size_t kBytesPerScan = 12 << 10;
 
     // Longer texts are refused from now on.
-    void clear(std::size_t text_bytes_max) noexcept {
+    void clear(std::size_t text_bytes_max, bool as_lines = false) noexcept {
+        separator_ = {static_cast<std::uint8_t>(as_lines ? '\n' : 0), '\n'};
         text_bytes_max_ = std::min(text_bytes_max, kBytesPerScan);
         size_ = text_bytes_ = 0;
     }
@@ -38,8 +40,8 @@ class JoinedTexts {
         }
         if (!text.empty()) {
             std::memcpy(&buffer_[size_], text.data(), text.size());
-            std::memcpy(&buffer_[size_ + text.size()], kSeparator.data(), kSeparator.size());
-            size_ += text.size() + kSeparator.size();
+            std::memcpy(&buffer_[size_ + text.size()], separator_.data(), separator_.size());
+            size_ += text.size() + separator_.size();
             text_bytes_ += text.size();
         }
         return true;
@@ -57,9 +59,9 @@ class JoinedTexts {
             if (pack.data().size() > text_bytes_max_) {
                 return false;
             }
-            std::memcpy(at, kSeparator.data(), kSeparator.size());
+            std::memcpy(at, separator_.data(), separator_.size());
             if (!pack.own_ids().empty()) {
-                std::memset(at + kSeparator.size(), '\n', PackReader::kOwnIdsBytes);
+                std::memset(at + separator_.size(), '\n', PackReader::kOwnIdsBytes);
             }
             text_bytes += pack.is_filler() ? 0 : pack.data().size();
             at += pack.bytes().size();
@@ -67,8 +69,8 @@ class JoinedTexts {
         if (!pack.ok()) {
             return false;
         }
-        std::memcpy(at, kSeparator.data(), kSeparator.size());
-        size_ += batch.size() + kSeparator.size();
+        std::memcpy(at, separator_.data(), separator_.size());
+        size_ += batch.size() + separator_.size();
         text_bytes_ += text_bytes;
         return true;
     }
@@ -81,13 +83,12 @@ class JoinedTexts {
     [[nodiscard]] std::size_t text_bytes() const noexcept { return text_bytes_; }
 
   private:
-    // Neither `.*` nor `\s*` spans it. A record's length takes as many bytes.
-    static constexpr std::array<std::uint8_t, PackReader::kLengthBytes> kSeparator = {0, '\n'};
-
+    // `.*` does not span it, nor does `\s*` if it has a zero. A record's length is as long.
+    std::array<std::uint8_t, PackReader::kLengthBytes> separator_{};
     std::size_t text_bytes_max_ = 0;
     std::size_t size_ = 0;
     std::size_t text_bytes_ = 0;
-    std::array<std::uint8_t, 2 * kBytesPerScan + kSeparator.size()> buffer_{};
+    std::array<std::uint8_t, 2 * kBytesPerScan + PackReader::kLengthBytes> buffer_{};
 };
 
 }  // namespace posthaste::routing

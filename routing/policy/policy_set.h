@@ -167,7 +167,8 @@ class PolicySet {
     PolicySet();
     [[nodiscard]] std::expected<void, PolicyFault> compile_groups(std::size_t bytes_max);
     [[nodiscard]] std::expected<HyperscanDatabase, PolicyFault> compile_group(
-        const RuleGroup& group, unsigned mode, std::size_t& bytes) const;
+        const RuleGroup& group, unsigned mode, std::size_t& bytes, unsigned more_flags = 0) const;
+    void compile_lines(std::size_t bytes_max);
     [[nodiscard]] std::expected<void, PolicyFault> make_scanners(const PolicySetOptions& options);
     [[nodiscard]] PolicyFault fault_of(std::size_t rule, std::string why) const;
 

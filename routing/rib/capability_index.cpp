@@ -17,6 +17,12 @@ constexpr std::size_t kPromptChangesMax = 16;
 constexpr std::size_t kNamesDissolvedPerTurn = 1'024;
 constexpr std::size_t kNamesReviewedPerTurn = 512;
 
+bool is_slow(const ProviderSet& set, const CapabilityIndexOptions& options) noexcept {
+    constexpr std::uint32_t kLargeSet = 256;  // providers
+    constexpr std::uint32_t kPromptMs = 100;
+    return set.totals().count >= kLargeSet || options.publish_ms > kPromptMs;
+}
+
 bool leads_to_set(const Fib& fib, const AgentId& id, std::uint32_t set) {
     const FibEntry* const entry = fib.find(capability_key(id));
     return entry != nullptr && entry->provider_set() == set;
@@ -54,9 +60,14 @@ bool CapabilityIndex::has_published(std::uint32_t offer, std::uint64_t until_ms)
     return (!feed.waits || feed.changed_at_ms > until_ms) && std::ranges::none_of(unions, waits);
 }
 
-CapabilityIndex::Feed& CapabilityIndex::feed_of(std::uint32_t queued) noexcept {
-    return (queued & kOfMatch) != 0 ? matches_[queued - kOfMatch - 1].feed
-                                    : places_[queued - 1].feed;
+bool CapabilityIndex::has_published_all(std::uint64_t until_ms, bool with_slow) const noexcept {
+    const auto is_published = [&](std::uint32_t queued) {
+        const bool is_shown_name = queued < kOfMatch && places_[queued - 1].in_fib;
+        return feed_of(queued).changed_at_ms > until_ms ||
+               (!with_slow && is_shown_name && is_slow(*providers_of(queued), options_));
+    };
+    return (!is_matching_again() || reviewed_ms_ > until_ms) &&
+           std::ranges::all_of(prompt_, is_published) && std::ranges::all_of(due_, is_published);
 }
 
 void CapabilityIndex::apply(const OfferChange& change, std::uint64_t now_ms) {
@@ -110,6 +121,9 @@ void CapabilityIndex::publish(std::uint64_t now_ms, std::uint32_t version) {
     pace_.begin_turn(now_ms, options_.providers_per_turn);
     publish_due(now_ms, version, kPassedMax);
     forget_dissolved(kNamesDissolvedPerTurn);
+    if (unreviewed_ == 0) {
+        reviewed_ms_ = std::exchange(review_began_ms_, now_ms);
+    }
     review_offered(kNamesReviewedPerTurn);
 }
 
@@ -202,6 +216,7 @@ CapabilityIndex::Cost CapabilityIndex::step_offer(std::uint32_t offer,
             return cost;
         }
         if (names_.at(offer).kind != OfferKind::name) {
+            sets_.set_of_patterns(feed.set, false);
             match_again();  // it may have been compiled already
         }
     }
@@ -243,7 +258,7 @@ bool CapabilityIndex::show(std::uint32_t offer, Place& at, std::uint32_t version
         return true;
     }
     const auto matched = matched_.find(name.id);
-    if (!put_entry(name.id, at.feed.set, 0, version)) {
+    if (!put_capability(fib_, name.id, at.feed.set, 0, version)) {
         return false;
     }
     at.in_fib = true;
@@ -253,19 +268,6 @@ bool CapabilityIndex::show(std::uint32_t offer, Place& at, std::uint32_t version
         leave(match, name.id);
     }
     return true;
-}
-
-bool CapabilityIndex::put_entry(const AgentId& id,
-                                std::uint32_t set,
-                                std::uint32_t until_ms,
-                                std::uint32_t version) {
-    FibEntry entry;
-    entry.agent = capability_key(id);
-    entry.kind = RouteKind::capability;
-    entry.version = version;
-    entry.fresh_until_ms = until_ms;
-    entry.set_provider_set(set);
-    return fib_.set(entry, 0);
 }
 
 // Nobody offers the capability any more. Removes the Fib entry first, and then the set.

@@ -5,8 +5,8 @@
 // Takes the changes of offers, makes new ProviderSets from them, and keeps a Fib entry for each
 // capability name that has providers. Changes in quick succession are combined, and CapabilityPace
 // bounds the work. Names that match only patterns are added by put_matched(). Offered names are
-// matched too, for messages to all. Bounded by the number of sets, and by the free entries of the
-// Fib.
+// matched too, for messages to all. Subscribers are kept like the providers of the name's
+// topic_id(). Bounded by the number of sets, and by the free entries of the Fib.
 #pragma once
 
 #include <cstdint>
@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "routing/base/growing_map.h"
+#include "routing/capability/capability_name.h"
 #include "routing/capability/offer.h"
 #include "routing/capability/offer_names.h"
 #include "routing/capability/pattern_shares.h"
@@ -51,6 +52,18 @@ struct CapabilityCounts {
     std::uint64_t delayed = 0;       // calls of publish() that left work to the next call
     std::uint64_t lag_ms_worst = 0;  // longest time from a change to its publication
 };
+
+// Writes the Fib entry that leads from a capability's id to its set. False: no room.
+[[nodiscard]] inline bool put_capability(
+    Fib& fib, const AgentId& id, std::uint32_t set, std::uint32_t until_ms, std::uint32_t version) {
+    FibEntry entry;
+    entry.agent = capability_key(id);
+    entry.kind = RouteKind::capability;
+    entry.version = version;
+    entry.fresh_until_ms = until_ms;
+    entry.set_provider_set(set);
+    return fib.set(entry, 0);
+}
 
 class CapabilityIndex {
   public:
@@ -89,14 +102,10 @@ class CapabilityIndex {
     // Whether lcores see the offer's changes up to this time, also in the unions that contain it.
     [[nodiscard]] bool has_published(std::uint32_t offer, std::uint64_t until_ms) const noexcept;
 
-    // The same for all offers. Linear in the number of waiting sets.
-    [[nodiscard]] bool has_published_all(std::uint64_t until_ms) const noexcept {
-        const auto is_published = [&](std::uint32_t queued) {
-            return queued < kOfMatch && places_[queued - 1].feed.changed_at_ms > until_ms;
-        };
-        return !is_matching_again() && std::ranges::all_of(prompt_, is_published) &&
-               std::ranges::all_of(due_, is_published);
-    }
+    // The same for all offers. Linear in the number of waiting sets. Unless `with_slow`, it leaves
+    // out names whose changes may wait long, because they have many providers or publish_ms is
+    // high.
+    [[nodiscard]] bool has_published_all(std::uint64_t until_ms, bool with_slow) const noexcept;
 
     // Whether the offer has providers, or will have. False for 0, and if only agents that may not
     // offer it do so. Patterns apply to such a name.
@@ -191,7 +200,12 @@ class CapabilityIndex {
     };
 
     [[nodiscard]] Place& place(std::uint32_t offer);
-    [[nodiscard]] Feed& feed_of(std::uint32_t queued) noexcept;
+
+    [[nodiscard]] auto& feed_of(this auto& self, std::uint32_t queued) noexcept {
+        return queued >= kOfMatch ? self.matches_[queued - kOfMatch - 1].feed
+                                  : self.places_[queued - 1].feed;
+    }
+
     void note_change(std::uint32_t queued, std::uint64_t now_ms);
     void wait_again(std::uint32_t queued);
     [[nodiscard]] bool is_due(const Feed& feed, std::uint64_t now_ms) const noexcept;
@@ -210,10 +224,6 @@ class CapabilityIndex {
                     std::uint64_t now_ms);
     void tell_unions(const Place& place, std::vector<ProviderChange> changes, std::uint64_t now_ms);
     [[nodiscard]] bool show(std::uint32_t offer, Place& place, std::uint32_t version);
-    [[nodiscard]] bool put_entry(const AgentId& id,
-                                 std::uint32_t set,
-                                 std::uint32_t until_ms,
-                                 std::uint32_t version);
     void hide(std::uint32_t offer, Place& place);
     [[nodiscard]] std::vector<const ProviderSet*> parts_of(
         std::vector<std::uint32_t> patterns) const;
@@ -241,6 +251,8 @@ class CapabilityIndex {
     Matcher matcher_;
     std::uint32_t unreviewed_ = 0;  // review_offered() goes down from this offer
     bool reviews_again_ = false;
+    std::uint64_t review_began_ms_ = 0;
+    std::uint64_t reviewed_ms_ = 0;  // earlier calls of match_again() have taken effect
     UnionRows union_rows_;
     bool lacks_rows_ = false;  // a name waits for room in them
     CapabilityPace pace_;

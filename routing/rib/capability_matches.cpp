@@ -42,7 +42,7 @@ bool CapabilityIndex::put_matched(const AgentId& id,
         return false;
     }
     matches_[number - 1].names.insert(id);
-    if (!put_entry(id, matches_[number - 1].feed.set, 0, version)) {
+    if (!put_capability(fib_, id, matches_[number - 1].feed.set, 0, version)) {
         if (const auto held = matched_.find(id); held == matched_.end() || held->second != number) {
             leave(number, id);
         }
@@ -58,7 +58,8 @@ bool CapabilityIndex::put_matched(const AgentId& id,
 bool CapabilityIndex::put_unmatched(const AgentId& id,
                                     std::uint32_t until_ms,
                                     std::uint32_t version) {
-    if (is_offered(names_.find(id)) || !put_entry(id, 0, until_ms == 0 ? 1 : until_ms, version)) {
+    if (is_offered(names_.find(id)) ||
+        !put_capability(fib_, id, 0, until_ms == 0 ? 1 : until_ms, version)) {
         return false;
     }
     leave(std::exchange(matched_[id], 0U), id);
@@ -70,8 +71,7 @@ void CapabilityIndex::forget(const AgentId& id) {
     if (held == matched_.end()) {
         return;
     }
-    const AgentId name = id;  // a copy, since `id` may refer to the map
-    const std::uint32_t match = held->second;
+    const auto [name, match] = *held;  // copies, since `id` may refer to the map
     fib_.remove(capability_key(name));
     matched_.erase(held);
     leave(match, name);
@@ -171,8 +171,8 @@ std::uint32_t CapabilityIndex::match_of(std::vector<std::uint32_t> patterns) {
         place(pattern).matches.push_back(held->second);
     }
     if (!alone) {
+        sets_.set_of_patterns(set, match.patterns.size() > kPatternMatchesMax);
         sets_.publish(set, match.parts.start(parts_of(match.patterns)));
-        sets_.set_listeners(set, 0, match.patterns.size() > kPatternMatchesMax);
         ++counts_.published;
         // One step completes the union, unless several of its parts are large.
         step_union(held->second, executor_, 0);
@@ -241,6 +241,9 @@ CapabilityIndex::Cost CapabilityIndex::step_union(std::uint32_t match_number,
         sets_.publish(feed.set, std::move(made.set));
         ++counts_.published;
         feed.published_at_ms = match.parts.backlog() > 0 ? 0 : now_ms;  // 0: due at once
+    }
+    if (match.parts.backlog() == 0 && feed.updates.is_current()) {
+        feed.changed_at_ms = now_ms;
     }
     if (match.parts.backlog() > 0 || feed.updates.has_work()) {
         wait_again(kOfMatch + match_number);

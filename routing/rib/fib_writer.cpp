@@ -63,6 +63,16 @@ void FibWriter::prefetch(std::span<const AgentId* const> agents) const {
 
 bool FibWriter::write(const AgentId& id) {
     const AgentId agent = id;  // a copy, since `id` may refer to a record or an entry
+    const bool is_written = write_route(agent);
+    if (is_written && claims_ != nullptr) {
+        const FibEntry* const entry = fib_.find(agent);
+        const bool has_slot = entry != nullptr && entry->agent_slot < offers_.size();
+        claims_->note_written(agent, has_slot ? offers_[entry->agent_slot].size() : 0);
+    }
+    return is_written;
+}
+
+bool FibWriter::write_route(const AgentId& agent) {
     AgentRecord* const session = rib_.session_of(agent);
     const RouteRecord* const route = rib_.find_route(agent);
     const FibEntry* const before = fib_.find(agent);

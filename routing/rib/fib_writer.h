@@ -77,6 +77,9 @@ class ClaimResolver {
     // is room.
     virtual void must_wait(const AgentId& agent) = 0;
 
+    // The agent that was resolved last now has this many offers in the index of capabilities.
+    virtual void note_written(const AgentId& /*agent*/, std::size_t /*offers*/) {}
+
     // resolve() is called for these agents next.
     virtual void prefetch(std::span<const AgentId* const> /*agents*/) const {}
 };
@@ -170,6 +173,7 @@ class FibWriter {
         OfferList offers{};
     };
 
+    [[nodiscard]] bool write_route(const AgentId& agent);
     [[nodiscard]] AgentRoute resolve(const AgentId& agent,
                                      const AgentRecord* session,
                                      const RouteRecord* route);

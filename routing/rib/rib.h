@@ -33,6 +33,7 @@
 #include "routing/capability/offer.h"
 #include "routing/capability/offer_lists.h"
 #include "routing/capability/offer_names.h"
+#include "routing/frame/answer_flags.h"
 #include "routing/frame/message.h"
 #include "routing/identity/refusal_cause.h"
 #include "routing/identity/tenant_slots.h"
@@ -78,8 +79,9 @@ struct RibError {
     RefusalCause cause = RefusalCause::other;  // other: the code tells it
     bool holder_is_down = false;  // the id is in use, but nobody can tell whether its holder lives
     Postponed postponed = Postponed::no;
-    bool is_taken = false;             // another sender has registered the id
-    std::optional<Shared> table = {};  // the table of offers that has no room
+    bool is_taken = false;               // another sender has registered the id
+    std::optional<Shared> table = {};    // the table of offers that has no room
+    Missing missing = Missing::nothing;  // of a query
 };
 
 class Rib {

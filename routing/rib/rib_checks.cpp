@@ -49,6 +49,12 @@ std::optional<RibError> check_offers(std::span<const Offer> offers, std::size_t 
             return rib_error(ErrorCode::malformed,
                              "capability " + offers[i].text + " is named twice");
         }
+        if (offers[i].has_subscription_numbers() && !offers[i].is_subscription &&
+            has_subscription(offers)) {
+            return rib_error(ErrorCode::malformed,
+                             "an agent that subscribes cannot offer " + to_text(offers[i]) +
+                                 "; raise its priority or weight");
+        }
     }
     return std::nullopt;
 }

@@ -110,7 +110,7 @@ void Rib::put_offers(OfferList& held,
 std::expected<std::uint32_t, RibError> Rib::hold_offer(const TableUser& user,
                                                        const Offer& offer,
                                                        std::size_t of_its_kind) {
-    const std::uint32_t known = names_.find(offer.kind, offer.text);
+    const std::uint32_t known = names_.find(offer.kind, offer.text, offer.is_subscription);
     if (known == 0 || names_.at(known).holders == 0) {
         const Shared of = offer.kind == OfferKind::name ? Shared::names : Shared::patterns;
         if (auto full =
@@ -118,7 +118,7 @@ std::expected<std::uint32_t, RibError> Rib::hold_offer(const TableUser& user,
             return std::unexpected(std::move(*full));
         }
     }
-    auto number = names_.hold(offer.kind, offer.text, user);
+    auto number = names_.hold(offer.kind, offer.text, user, offer.is_subscription);
     if (!number) {
         return std::unexpected(rib_error(ErrorCode::malformed, std::move(number.error())));
     }
@@ -131,7 +131,8 @@ bool Rib::is_list_of(const OfferList& held, std::span<const Offer> offers) const
                const OfferNames::Name& name = names_.at(one.number);
                return std::ranges::any_of(offers, [&](const Offer& other) {
                    return other.kind == name.kind && other.priority == one.priority &&
-                          other.weight == one.weight && other.text == name.text;
+                          other.weight == one.weight && other.text == name.text &&
+                          other.is_subscription == name.is_subscription;
                });
            });
 }
@@ -141,7 +142,8 @@ std::vector<Offer> Rib::offers_of(std::span<const HeldOffer> held) const {
     offers.reserve(held.size());
     for (const HeldOffer& offer : held) {
         const OfferNames::Name& name = names_.at(offer.number);
-        offers.push_back({name.kind, offer.priority, offer.weight, name.text});
+        offers.push_back(
+            {name.kind, offer.priority, offer.weight, name.text, name.is_subscription});
     }
     std::sort(offers.begin(), offers.end(), by_kind_and_text);
     return offers;

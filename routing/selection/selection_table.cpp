@@ -59,7 +59,8 @@ SelectionTable SelectionTable::write(void* block,
         ::new (route++) ProviderRoute(copy_route(provider, fib));
     }
     SelectionTable table{};
-    table.word_ = reinterpret_cast<std::uintptr_t>(head) << kCountBits | cells.size();
+    table.word_ = reinterpret_cast<std::uintptr_t>(head) << kCountBits |
+                  (set.is_shared() ? kShared : 0) | cells.size();
     CHECK(table.head() == head);
     return table;
 }

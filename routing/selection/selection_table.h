@@ -78,9 +78,12 @@ class SelectionTable {
 
     // Empty: the first route is the only one in the ring.
     [[nodiscard]] std::span<const RingCell> cells() const noexcept {
-        const auto count = static_cast<std::uint16_t>(word_);
+        const std::size_t count = word_ % kShared;
         return {reinterpret_cast<const RingCell*>(head()) - count, count};
     }
+
+    // As ProviderSet::is_shared().
+    [[nodiscard]] bool is_shared() const noexcept { return (word_ & kShared) != 0; }
 
     // By row of the set.
     [[nodiscard]] const ProviderRoute* routes() const noexcept {
@@ -90,8 +93,9 @@ class SelectionTable {
   private:
     // Linux gives a process addresses of more than 47 bits only on request.
     static constexpr unsigned kCountBits = 16;
+    static constexpr std::uintptr_t kShared = 1U << (kCountBits - 1);
 
-    std::uintptr_t word_;  // the address of the head, and below it the number of cells
+    std::uintptr_t word_;  // the address of the head, and below it kShared and the number of cells
 };
 
 }  // namespace posthaste::routing

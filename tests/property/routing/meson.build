@@ -28,6 +28,7 @@ property_large = executable(
     'next_hop_interleavings_test.cpp',
     'pattern_counts_test.cpp',
     'slot_interleavings_test.cpp',
+    'tenant_parts_test.cpp',
   ],
   include_directories: root,
   dependencies: [gtest_main_optimized, routing],

@@ -18,12 +18,13 @@ namespace posthaste::routing {
 namespace {
 
 std::unique_ptr<const PolicySet> set_of_one_rule(const Expression& expression,
-                                                 std::uint16_t depth = kPolicyDepthMax) {
+                                                 std::uint16_t depth = kPolicyDepthMax,
+                                                 std::size_t bytes_max = 1U << 20) {
     Policy policy;
     policy.rules.push_back({expression, {}});
     policy.ports = {0};
     policy.depth = depth;
-    auto set = PolicySet::compile({policy}, {.ports = 1, .database_bytes_max = 1U << 20});
+    auto set = PolicySet::compile({policy}, {.ports = 1, .database_bytes_max = bytes_max});
     return set.has_value() ? std::move(*set) : nullptr;
 }
 
@@ -69,7 +70,7 @@ std::pair<unsigned, unsigned> compare_with_single_scans(const PolicySet& set) {
                             ? 1
                             : 0;
     }
-    EXPECT_LT(clean.first, 1'990U) << "too few batches match";
+    EXPECT_LT(clean.first, 1'998U) << "too few batches match";
     return clean;
 }
 
@@ -103,12 +104,10 @@ TEST(joined_texts, end_where_the_depth_does) {
     EXPECT_GT(compare_with_single_scans(*set).second, 0U);
 }
 
-TEST(joined_texts, are_not_used_for_anchors_in_any_place_or_binary_rules) {
+TEST(joined_texts, give_the_matches_of_single_scans_with_anchors_in_any_place) {
     for (const char* const text : {"^key",
                                    "key$",
-                                   R"(\Akey)",
-                                   R"(key\z)",
-                                   R"(key\Z)",
+                                   "^key$",
                                    "(?m)^key",
                                    "(?m)key$",
                                    "(^|-)key",
@@ -118,7 +117,36 @@ TEST(joined_texts, are_not_used_for_anchors_in_any_place_or_binary_rules) {
                                    "-?^key",
                                    "(?x)^key #",
                                    R"(^key\Q)",
-                                   R"(\xff)"}) {
+                                   R"(^\s*key)",
+                                   R"(key\s*$)",
+                                   R"(^\nke)",
+                                   R"(y\n$)",
+                                   R"(^\bke\b)",
+                                   "(?i)^KE.$"}) {
+        for (const ExpressionFlags flags : {ExpressionFlags{}, {.dotall = true}, {.utf8 = true}}) {
+            SCOPED_TRACE(testing::Message() << text << ", " << hyperscan_flags(flags));
+            if (const auto set = set_of_one_rule({text, flags})) {
+                const auto [clean, proved] = compare_with_single_scans(*set);
+                EXPECT_GT(proved, clean / 2);
+            } else {
+                EXPECT_TRUE(refuse_expression({text, flags}).has_value());
+            }
+        }
+    }
+}
+
+TEST(joined_texts, are_not_used_if_their_database_does_not_fit_and_the_policy_still_loads) {
+    const Expression anchored{"^key", {}};
+    const std::size_t both = set_of_one_rule(anchored)->database_bytes();
+    const auto set = set_of_one_rule(anchored, kPolicyDepthMax, both - 1);
+    ASSERT_NE(set, nullptr);
+    EXPECT_LT(set->database_bytes(), both);
+    EXPECT_EQ(compare_with_single_scans(*set).second, 0U);
+}
+
+TEST(joined_texts, are_not_used_for_anchors_that_ignore_line_ends_or_binary_rules) {
+    for (const char* const text :
+         {R"(\Akey)", R"(key\z)", R"(key\Z)", "(?-m)^key", "(?i-m:key$)", R"(\xff)"}) {
         SCOPED_TRACE(text);
         if (const auto set = set_of_one_rule({text, {}})) {
             EXPECT_EQ(compare_with_single_scans(*set).second, 0U);
