@@ -26,6 +26,20 @@ class CachedChoices {
     [[nodiscard]] POSTHASTE_AVX2_AES LaneMask begin(LaneMask lanes,
                                                     const Column& sets,
                                                     routing::SelectionCache::View tables) noexcept;
+
+    // Returns those of `lanes`, a subset of the result of begin(), whose set has providers of
+    // several tenants.
+    [[nodiscard]] LaneMask shared(LaneMask lanes) const noexcept {
+        std::uint64_t bits = 0;
+        for (const unsigned lane : lanes) {
+            bits |= std::uint64_t{table_[lane].is_shared()} << lane;
+        }
+        return LaneMask(bits);
+    }
+
+    // Selects nothing for these messages.
+    void leave(LaneMask lanes) noexcept { lanes_ = lanes_ - lanes; }
+
     POSTHASTE_AVX2_AES void choose() noexcept;
     // Sets each message's destination to its selected provider, and returns the messages that got
     // one. `choosing`: all messages of the burst that need a selection, from this class or not.

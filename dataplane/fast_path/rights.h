@@ -3,16 +3,21 @@
 //
 // They pass the messages that an access rule allows, and replies for which an earlier message in
 // the other direction has granted a reply permission (way back). All other messages are left to the
-// slow path, which makes the final decision: it may refuse a message, select another provider for
-// it, or only count it if the rule is not enforced.
+// slow path, which makes the final decision: it may refuse a message, or only count it if the rule
+// is not enforced.
 #pragma once
 
 #include "dataplane/fast_path/fast_burst.h"
 
 namespace posthaste::dataplane {
 
-// Sets `fast.sender_tenant`, and prefetches the destinations' tenants. Leaves a message to the slow
-// path if its sender is unknown. On a port without source checks, it also does so if a local
+POSTHASTE_AVX2_AES void prefetch_sender_tenants(const FastBurst& fast) noexcept;
+
+// Sets `fast.sender_tenant`, also for unknown senders.
+POSTHASTE_AVX2_AES void read_sender_tenants(FastBurst& fast) noexcept;
+
+// Does so if it is not done yet, and prefetches the destinations' tenants. Leaves a message to the
+// slow path if its sender is unknown. On a port without source checks, it also does so if a local
 // agent's message arrives on a fabric port, or a remote agent's message on an edge port.
 POSTHASTE_AVX2_AES void find_tenants(FastBurst& fast) noexcept;
 

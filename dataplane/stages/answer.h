@@ -37,6 +37,7 @@ void answer_request(Burst& burst,
                     unsigned lane,
                     routing::Type type,
                     TxBacklog& tx,
-                    std::span<const std::uint8_t> tlvs = {}) noexcept;
+                    std::span<const std::uint8_t> tlvs = {},
+                    std::uint16_t reasons = 0) noexcept;
 
 }  // namespace posthaste::dataplane

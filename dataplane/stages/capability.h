@@ -14,10 +14,15 @@ namespace posthaste::dataplane {
                                                 const routing::Fib& fib,
                                                 std::uint32_t now_ms) noexcept;
 
-// The lookup result for the capability that the lane is addressed to: its next hop, or if that is
-// not inlined, the next hop of its Fib entry. If the result is not a capability hop, the capability
-// is unknown.
-[[nodiscard]] routing::NextHop capability_of(const Burst& burst, unsigned lane) noexcept;
+// For publications: sets Burst::listener_sets. Returns those whose name the tables know, and have
+// matched against the patterns.
+LaneMask find_listeners(Burst& burst, LaneMask lanes, const CapabilityTables& tables) noexcept;
+
+[[nodiscard]] inline routing::Listeners listeners_of(const Burst& burst,
+                                                     unsigned lane,
+                                                     const CapabilityTables& tables) noexcept {
+    return tables.sets.listeners(burst.listener_sets[lane][0], burst.listener_sets[lane][1]);
+}
 
 // Number of choices by strategy.
 using Chosen = std::array<std::uint32_t, routing::kStrategyMax + 1U>;
@@ -27,7 +32,9 @@ void count_choices(const CapabilityTables& tables, const Chosen& chosen) noexcep
 
 // For anycast lanes, replaces burst.dst_route by the entry of the chosen provider; lanes with a
 // flow cache hit have it already. Marks multicast lanes. Lanes to an unknown capability are punted
-// once if patterns are configured, and dropped otherwise. Runs after lookup() and heartbeat().
+// once if patterns are configured, and dropped otherwise. It chooses among the providers that
+// accept the sender; if none does, the lane gets no route, and guide_access() refuses it. Runs
+// after lookup() and heartbeat().
 void capability(Burst& burst, const BurstFlows& flows, const CapabilityTables& tables) noexcept;
 
 // Ask::chosen_before of a message. `relayed`: it came from another router.

@@ -5,7 +5,7 @@
 
 #include "dataplane/stages/segments.h"
 #include "routing/capability/capability_name.h"
-#include "routing/frame/answer_flags.h"
+#include "routing/capability/missing_offers.h"
 
 namespace posthaste::dataplane {
 
@@ -70,6 +70,16 @@ bool is_unreachable(const Burst& burst, unsigned lane, const CapabilityTables* t
 }
 
 }  // namespace
+
+routing::Missing missing_for(const Burst& burst,
+                             unsigned lane,
+                             const ForwardingState& forwarding) noexcept {
+    const auto name =
+        routing::capability_name_in(first_segment(burst.frame[lane]), burst.view[lane]);
+    return forwarding.missing == nullptr || !burst.to_capability.has(lane)
+               ? routing::Missing::nothing
+               : forwarding.missing->of(header_in(burst, lane).destination, name, burst.now_ms);
+}
 
 std::uint16_t error_flags(const Burst& burst,
                           unsigned lane,

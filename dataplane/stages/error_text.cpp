@@ -5,6 +5,7 @@
 #include <charconv>
 #include <cstring>
 #include <string_view>
+#include <utility>
 
 #include "dataplane/stages/segments.h"
 #include "routing/frame/answer_flags.h"
@@ -51,7 +52,7 @@ std::string_view limit_text(std::uint32_t bytes, std::array<char, kLimitTextMax>
 
 }  // namespace
 
-ErrorText::ErrorText(const Burst& burst, unsigned lane) noexcept {
+ErrorText::ErrorText(const Burst& burst, unsigned lane, routing::Missing missing) noexcept {
     const routing::FrameView& view = burst.view[lane];
     // The `error` TLV holds a one-byte code, then the text. The error frame must not be larger than
     // the dropped frame.
@@ -92,9 +93,13 @@ ErrorText::ErrorText(const Burst& burst, unsigned lane) noexcept {
         std::memcpy(&bytes_[kBefore], text.data(), text.size());
         size_ = kBefore + text.size();
     }
-    if (why == Drop::too_large && (header_in(burst, lane).flags & routing::flag::extended) != 0) {
+    if ((header_in(burst, lane).flags & routing::flag::extended) != 0) {
         routing::TlvWriter more({bytes_.data() + size_, room - size_});
-        more.put(routing::Tlv::datagram_limit, routing::Be16(burst.bytes_max[lane]).bytes);
+        if (why == Drop::too_large) {
+            more.put(routing::Tlv::datagram_limit, routing::Be16(burst.bytes_max[lane]).bytes);
+        } else if (missing != routing::Missing::nothing) {
+            more.put(routing::Tlv::missing, std::array{std::to_underlying(missing)});
+        }
         size_ += more.size();
     }
 }

@@ -8,6 +8,7 @@
 #include <span>
 
 #include "dataplane/burst/burst.h"
+#include "routing/frame/answer_flags.h"
 
 namespace posthaste::dataplane {
 
@@ -15,7 +16,7 @@ class ErrorText {
   public:
     // Builds the error payload for the dropped frame at index `lane`. The text is left out if it
     // would make the error frame longer than the dropped frame.
-    ErrorText(const Burst& burst, unsigned lane) noexcept;
+    ErrorText(const Burst& burst, unsigned lane, routing::Missing missing = {}) noexcept;
 
     // TLVs with the text and, for Drop::too_large, the size limit. Empty if the error code is
     // enough.

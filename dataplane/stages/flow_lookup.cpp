@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "dataplane/stages/flow_lookup.h"
 
+#include "dataplane/stages/access.h"
+#include "dataplane/stages/recipient_mark.h"
 #include "dataplane/stages/segments.h"
 #include "routing/base/mix.h"
 
@@ -12,6 +14,28 @@ using routing::NextHop;
 
 static_assert(routing::Fib::kCapacityMax / 64 * 65 <= FlowCache::kNumberMax);
 static_assert(routing::ProviderSets::kCapacityMax <= FlowCache::kNumberMax);
+
+namespace {
+
+// Access rules judge only messages, and a redirected one against its original destination.
+void find_owners(const Burst& burst,
+                 LaneMask lanes,
+                 BurstFlows& flows,
+                 const CapabilityTables& tables) noexcept {
+    const auto found = routes_of_senders(burst, lanes, tables.fib);
+    unsigned count = 0;
+    for (const unsigned lane : lanes) {
+        const FibEntry* const sender = found[count++];
+        const bool is_message =
+            header_in(burst, lane).type == static_cast<std::uint8_t>(routing::Type::message);
+        flows.owner[lane] = !is_message || was_redirected(burst, lane)
+                                ? BurstFlows::kAnyOwner
+                                : BurstFlows::owner_for(*tables.forwarding.access,
+                                                        sender == nullptr ? 0 : sender->tenant);
+    }
+}
+
+}  // namespace
 
 FlowValidator::FlowValidator(std::uint64_t seed) noexcept {
     std::uint64_t state = routing::mix(~seed);  // differs from the values that FlowCache draws
@@ -27,21 +51,28 @@ FlowValidator::FlowValidator(std::uint64_t seed) noexcept {
     routers_ = draw();
     relayed_ = draw();
     local_first_ = draw();
+    rules_ = draw();
 }
 
 void FlowValidator::begin(const CapabilityTables& tables, bool relayed) noexcept {
     const std::uint32_t masks =
         tables.fib.routers().version() + tables.fib.routers_to_avoid().version();
-    all_ = routers_ * masks + (relayed ? relayed_ : 0U) +
-           (tables.forwarding.local_first ? local_first_ : 0U);
+    all_ =
+        routers_ * masks + (relayed ? relayed_ : 0U) +
+        (tables.forwarding.local_first ? local_first_ : 0U) +
+        (tables.forwarding.access != nullptr ? rules_ * tables.forwarding.access->version() : 0U);
 }
 
 void prefetch_flows(const Burst& burst,
                     LaneMask lanes,
                     BurstFlows& flows,
                     const CapabilityTables& tables) noexcept {
+    if (tables.forwarding.access != nullptr) {
+        find_owners(burst, lanes, flows, tables);
+    }
     for (const unsigned lane : lanes) {
-        prefetch_flow(header_in(burst, lane), lane, flows, tables);
+        const auto salt = tables.conversations.salt_of(flows.owner_of(lane, tables.forwarding));
+        prefetch_flow(header_in(burst, lane), salt, lane, flows, tables);
     }
 }
 

@@ -4,7 +4,8 @@
 //
 // An entry is valid while nothing that the choice depended on has changed. The whole burst is
 // looked up before any provider is chosen. So if a frame moves its conversation to another
-// provider, that counts from the next burst on.
+// provider, that counts from the next burst on. Under access rules, each tenant has conversations
+// of its own, since its senders choose among other providers.
 #pragma once
 
 #include <array>
@@ -13,8 +14,9 @@
 
 #include "dataplane/burst/burst.h"
 #include "dataplane/stages/capability_tables.h"
+#include "routing/access/access_table.h"
 #include "routing/base/mix.h"
-#include "routing/capability/provider_set.h"
+#include "routing/capability/tenant_parts.h"
 
 namespace posthaste::dataplane {
 
@@ -64,6 +66,7 @@ class FlowValidator {
     std::uint64_t routers_;
     std::uint64_t relayed_;
     std::uint64_t local_first_;
+    std::uint64_t rules_;
     std::uint64_t all_ = 0;  // sum of the parts set by begin()
 };
 
@@ -71,21 +74,48 @@ class FlowValidator {
 struct BurstFlows {
     explicit BurstFlows(std::uint64_t seed) noexcept : validator(seed) {}
 
+    // An owner is the sender's TenantIndex plus one. kAnyOwner: all providers may be chosen.
+    static constexpr std::uint16_t kAnyOwner = 0;
+
+    [[nodiscard]] static std::uint16_t owner_for(const routing::AccessTable& access,
+                                                 routing::TenantSlot sender) noexcept {
+        return static_cast<std::uint16_t>(access.index_of(sender) + 1);
+    }
+
+    [[nodiscard]] std::uint16_t owner_of(std::size_t lane,
+                                         const ForwardingState& forwarding) const noexcept {
+        return forwarding.access != nullptr ? owner[lane] : kAnyOwner;
+    }
+
     std::array<std::uint64_t, kBurstMax> key;  // conversation_key()
     std::array<std::uint64_t, kBurstMax> hash;
     std::array<std::uint32_t, kBurstMax> capability_version;
+    std::array<std::uint16_t, kBurstMax> owner;  // set only under access rules
+    LaneMask without_version;                    // their next hops cannot be stored
     FlowValidator validator;
     std::uint64_t index_version = 0;  // of the Fib index that answered the lookups
     bool mostly_new = false;          // the last burst with anycast lanes had more misses than hits
+    bool mostly_narrowed = false;     // and many of its senders were refused by part of a set
 };
+
+// The providers of the set that the owner's messages may go to.
+[[nodiscard]] inline routing::AcceptingProviders narrow_for(
+    std::uint16_t owner,
+    const routing::ProviderSet& set,
+    const ForwardingState& forwarding) noexcept {
+    return owner == BurstFlows::kAnyOwner
+               ? routing::AcceptingProviders{&set}
+               : routing::narrow(set, forwarding.access->filter_for(owner - 1));
+}
 
 // Computes key and hash of an anycast lane, and prefetches its flow cache lines.
 inline void prefetch_flow(const routing::WireHeader& header,
+                          std::uint64_t salt,
                           unsigned lane,
                           BurstFlows& flows,
                           const CapabilityTables& tables) noexcept {
     const std::uint64_t key = routing::conversation_key(header.conversation, header.destination);
-    const std::uint64_t hash = tables.conversations.hash(key);
+    const std::uint64_t hash = tables.conversations.hash(key ^ salt);
     tables.conversations.prefetch(hash);
     flows.key[lane] = key;
     flows.hash[lane] = hash;
@@ -119,8 +149,8 @@ inline void prefetch_flow(const routing::WireHeader& header,
     return !own;
 }
 
-// Computes keys and hashes of these anycast lanes, and prefetches their flow cache lines. Call it
-// before flow_cache_lookup().
+// Computes owners, keys and hashes of these anycast lanes, and prefetches their flow cache lines.
+// Call it before flow_cache_lookup().
 void prefetch_flows(const Burst& burst,
                     LaneMask lanes,
                     BurstFlows& flows,

@@ -106,7 +106,8 @@ void heartbeat(Burst& burst,
             lane,
             routing::Type::ack,
             tx[burst.ingress],
-            news.in_answer_to(header_in(burst, lane), burst.src_route[lane]->is_draining_here()));
+            news.in_answer_to(header_in(burst, lane), burst.src_route[lane]->is_draining_here()),
+            forwarding.has_outage ? routing::answer_flag::outage : 0);
     }
 }
 

@@ -22,6 +22,11 @@ inline constexpr std::uint32_t kRouterRecipient = 0x80000000;  // plus its numbe
 // to report flexible bytes, and allocating an mbuf clears the flag.
 inline constexpr std::uint64_t kRedirectedMark = RTE_MBUF_F_RX_FDIR_FLX;
 
+[[nodiscard]] inline bool was_redirected(const Burst& burst, unsigned lane) noexcept {
+    return burst.origin == Origin::resubmitted &&
+           (burst.frame[lane]->ol_flags & kRedirectedMark) != 0;
+}
+
 // The recipient of a multicast lane, from its dst_route.
 [[nodiscard]] inline std::uint32_t recipient_of(const Burst& burst, unsigned lane) noexcept {
     const routing::FibEntry* const target = burst.dst_route[lane];

@@ -10,6 +10,7 @@
 #include "dataplane/stages/recipient_mark.h"
 #include "dataplane/stages/segments.h"
 #include "routing/access/access_table.h"
+#include "routing/capability/tenant_parts.h"
 
 namespace posthaste::dataplane {
 
@@ -58,47 +59,61 @@ routing::ProviderList local_rows_of(const ProviderSet* set) noexcept {
     return set != nullptr ? set->local() : routing::ProviderList(nullptr, nullptr, 0, 0);
 }
 
-}  // namespace
-
-// The index pays off if at least half of the set's tenants refuse the publisher.
-bool Recipients::is_narrowed(const ProviderSet* set,
-                             const Burst& burst,
-                             unsigned lane,
-                             const ForwardingState& forwarding) noexcept {
-    if (set == nullptr || set->by_tenant() == nullptr || set->local().size() > kCandidatesMax) {
-        return false;
-    }
-    const routing::TenantBits& present = set->by_tenant()->tenants();
-    return 2 * present.without(forwarding.access->takers(burst.access[lane].from)).count() >=
-           present.count();
+// Null: no rule applies to the publication.
+const routing::TenantFilter* filter_of(const Burst& burst,
+                                       unsigned lane,
+                                       const ForwardingState& forwarding) noexcept {
+    return burst.judged.has(lane) ? &forwarding.access->filter_for(burst.access[lane].from)
+                                  : nullptr;
 }
 
-std::span<const Provider* const> Recipients::accepting(const ProviderSet& set,
-                                                       const Burst& burst,
-                                                       unsigned lane,
-                                                       const ForwardingState& forwarding) noexcept {
-    const routing::AccessTable& access = *forwarding.access;
+// Calls visit(ProviderSet) for the set, or for those of its parts that accept the publisher.
+void for_accepting(const ProviderSet& set, const routing::TenantFilter* filter, const auto& visit) {
+    const auto accepting =
+        filter == nullptr ? routing::AcceptingProviders{&set} : narrow(set, *filter);
+    if (accepting.filter != nullptr) {
+        set.parts().for_accepting(*filter,
+                                  [&](const routing::TenantPart& part) { visit(*part.set); });
+    } else if (accepting.set != nullptr) {
+        visit(*accepting.set);
+    }
+}
+
+// Counts a refusal for each running local subscriber of a tenant that refuses the publisher.
+void count_refusals(const Burst& burst,
+                    unsigned lane,
+                    const Listeners& listeners,
+                    const routing::AccessTable& access) noexcept {
+    // An agent in several sets counts once, unless its tenant has more subscribers than this.
+    constexpr std::size_t kComparedMax = 256;
     const routing::TenantIndex from = burst.access[lane].from;
+    const routing::TenantFilter& filter = access.filter_for(from);
     std::uint64_t refused = 0;
-    set.count_other_local(access.takers(from), [&](routing::TenantSlot slot, std::uint64_t count) {
-        access.counts().add_refused_to(access.index_of(slot), count, burst.worker);
-        refused += count;
-    });
-    access.counts().add_refused_from(from, refused, burst.worker);
-    auto end = rows_->begin();
-    set.for_tenants(access.takers(from), [&end](const Provider& row) {
-        if (row.local() && row.state == routing::AgentState::running) {
-            *end++ = &row;
+    for (const ProviderSet* const set : listeners.sets()) {
+        if (set == nullptr) {
+            continue;
         }
-    });
-    const auto is_before = [](const Provider* a, const Provider* b) {
-        return is_listed_before(*a, *b);
-    };
-    if (!std::is_sorted(rows_->begin(), end, is_before)) {
-        std::sort(rows_->begin(), end, is_before);
+        const bool may_repeat = set != listeners.first();
+        const auto repeats = [&](const Provider& row) { return listeners.repeats(set, row); };
+        for_each_part(*set, [&](const routing::TenantPart& part) {
+            if (filter.accepts(part.tenant)) {
+                return;
+            }
+            std::uint64_t count = part.local_running;
+            if (may_repeat) [[unlikely]] {
+                count -= static_cast<std::uint64_t>(
+                    std::ranges::count_if(part.set->local().part(0, kComparedMax), repeats));
+            }
+            access.counts().add_refused_to(access.index_of(part.tenant), count, burst.worker);
+            refused += count;
+        });
     }
-    return {rows_->begin(), end};
+    if (refused != 0) {
+        access.counts().add_refused_from(from, refused, burst.worker);
+    }
 }
+
+}  // namespace
 
 bool Recipients::add_local(const Burst& burst,
                            unsigned lane,
@@ -106,9 +121,10 @@ bool Recipients::add_local(const Burst& burst,
                            const CapabilityTables& tables) noexcept {
     const routing::AgentId sender = header_in(burst, lane).source;
     const unsigned most = std::min(tables.forwarding.fan_out_max, ForwardingState::kFanOutMax);
-    const bool is_crowded =
-        local_rows_of(listeners.providers).size() + local_rows_of(listeners.by_pattern).size() >
-        most;
+    const bool is_crowded = local_rows_of(listeners.providers).size() +
+                                local_rows_of(listeners.subscribers).size() +
+                                local_rows_of(listeners.by_pattern).size() >
+                            most;
     if (is_crowded) [[unlikely]] {
         of_tenant_.fill(0);
     }
@@ -126,21 +142,21 @@ bool Recipients::add_local(const Burst& burst,
             ++of_tenant_[entry->tenant % kShares];
         }
     };
+    const routing::TenantFilter* const filter = filter_of(burst, lane, tables.forwarding);
+    if (filter != nullptr) {
+        count_refusals(burst, lane, listeners, *tables.forwarding.access);
+    }
     bool has_read_all = true;
     for (const ProviderSet* const set : listeners.sets()) {
-        const routing::ProviderList rows = local_rows_of(set);
-        has_read_all = has_read_all && rows.size() <= kRowsMax;
-        // The second set may repeat agents of the first, whose refusals must count once.
-        if (burst.judged.has(lane) && is_narrowed(set, burst, lane, tables.forwarding) &&
-            (set == listeners.providers || listeners.providers == nullptr)) [[unlikely]] {
-            for (const Provider* const row : accepting(*set, burst, lane, tables.forwarding)) {
-                add(set, *row);
-            }
+        if (set == nullptr) {
             continue;
         }
-        for (const Provider& row : rows.part(0, kRowsMax)) {
-            add(set, row);
-        }
+        for_accepting(*set, filter, [&](const ProviderSet& part) {
+            has_read_all = has_read_all && part.local().size() <= kRowsMax;
+            for (const Provider& row : part.local().part(0, kRowsMax)) {
+                add(set, row);
+            }
+        });
     }
     if (count_ > most) [[unlikely]] {
         share_out(most);
@@ -182,19 +198,21 @@ void Recipients::add_silent(const Burst& burst,
                             const CapabilityTables& tables) noexcept {
     const ForwardingState& forwarding = tables.forwarding;
     for (const ProviderSet* const set : listeners.sets()) {
-        if (set == nullptr) {
+        if (set == nullptr || set->not_running(true).empty()) {
             continue;
         }
-        for (const Provider& row : set->not_running(true)) {
-            const FibEntry* const entry = row.is_silent(tables.fib.loads())
-                                              ? route_of(row, tables.fib, burst.now_ms)
-                                              : nullptr;
-            if (entry != nullptr && count_ < forwarding.fan_out_max &&
-                row.agent != header_in(burst, lane).source && !listeners.repeats(set, row) &&
-                (!burst.judged.has(lane) || may_get_copy(burst, lane, *entry, forwarding))) {
-                (*routes_)[count_++] = entry;
+        for_accepting(*set, filter_of(burst, lane, forwarding), [&](const ProviderSet& part) {
+            for (const Provider& row : part.not_running(true)) {
+                const FibEntry* const entry = row.is_silent(tables.fib.loads())
+                                                  ? route_of(row, tables.fib, burst.now_ms)
+                                                  : nullptr;
+                if (entry != nullptr && count_ < forwarding.fan_out_max &&
+                    row.agent != header_in(burst, lane).source && !listeners.repeats(set, row) &&
+                    (!burst.judged.has(lane) || may_get_copy(burst, lane, *entry, forwarding))) {
+                    (*routes_)[count_++] = entry;
+                }
             }
-        }
+        });
     }
 }
 
@@ -224,7 +242,7 @@ void Recipients::add_routers(const Listeners& listeners, const CapabilityTables&
 Recipients::Found Recipients::find(const Burst& burst,
                                    unsigned lane,
                                    const CapabilityTables& tables) noexcept {
-    const Listeners listeners = tables.sets.listeners(capability_of(burst, lane).provider_set());
+    const Listeners listeners = listeners_of(burst, lane, tables);
     const std::uint32_t mark =
         burst.origin == Origin::resubmitted ? marked_recipient(*burst.frame[lane]) : kNoRecipient;
     if (mark != kNoRecipient) [[unlikely]] {

@@ -31,15 +31,8 @@ class Recipients {
                              unsigned lane,
                              const CapabilityTables& tables) noexcept;
 
-    // Whether find() reads only those subscribers of `set` whose tenants may accept the message,
-    // which must be in `burst.judged`.
-    [[nodiscard]] static bool is_narrowed(const routing::ProviderSet* set,
-                                          const Burst& burst,
-                                          unsigned lane,
-                                          const ForwardingState& forwarding) noexcept;
-
   private:
-    // Most local subscribers that are examined in one provider set.
+    // Most local subscribers that are examined in one provider set, or in one tenant's part of it.
     static constexpr unsigned kRowsMax = 65'536;
     // Most local subscribers that are collected before share_out() cuts them down to the fan-out
     // limit.
@@ -50,15 +43,6 @@ class Recipients {
     using Routes =
         std::array<const routing::FibEntry*, kCandidatesMax + routing::RouterMask::kRoutersMax>;
 
-    using Rows = std::array<const routing::Provider*, kCandidatesMax>;
-
-    // For a set that is_narrowed(): its running local subscribers that may accept the message, in
-    // the set's order. Counts the others as refusals.
-    [[nodiscard]] std::span<const routing::Provider* const> accepting(
-        const routing::ProviderSet& set,
-        const Burst& burst,
-        unsigned lane,
-        const ForwardingState& forwarding) noexcept;
     // Adds the running local subscribers to routes_. Returns false if some were left out because of
     // the fan-out limit or kRowsMax.
     [[nodiscard]] bool add_local(const Burst& burst,
@@ -73,7 +57,6 @@ class Recipients {
     void add_routers(const routing::Listeners& listeners, const CapabilityTables& tables) noexcept;
 
     std::unique_ptr<Routes> routes_ = std::make_unique_for_overwrite<Routes>();
-    std::unique_ptr<Rows> rows_ = std::make_unique_for_overwrite<Rows>();
     unsigned count_ = 0;
     // Subscribers collected per tenant. Used only if a frame has more than the fan-out limit.
     std::array<std::uint16_t, kShares> of_tenant_{};

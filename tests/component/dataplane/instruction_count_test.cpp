@@ -29,10 +29,12 @@ namespace posthaste::test {
 
 namespace {
 
-enum class Mix : std::uint8_t { plain, secured, crowded };
+enum class Mix : std::uint8_t { plain, closed, secured, crowded };
 
 // Requests, replies and ACKs in equal parts and in random order, as in `tools/bench forward`.
 // Each request begins a conversation. The worker verifies and updates all checksums in software.
+// A closed mix has what tenants get by default, as the benchmark's variant `default`: tags, and
+// messages only within a tenant, which has names of its own.
 // A secured mix has tenants, tags and JSON payloads, as in the benchmark's variant `secured`.
 // In a crowded one, isolated tenants share more names than a worker caches, requests carry their
 // name, and replies are batches under a policy.
@@ -51,7 +53,7 @@ class RequestMix {
         for (std::uint32_t number = 0; number < kSenders + kReceivers; ++number) {
             routing::FibEntry entry = edge_agent(number);
             entry.tenant =
-                static_cast<routing::TenantSlot>(mix != Mix::plain ? 1 + number % kTenants : 0);
+                static_cast<routing::TenantSlot>(mix != Mix::plain ? 1 + tenant_of(number) : 0);
             CHECK(router.fib().set(entry, 0));
             router.fib().session_keys().set(router.fib().find(entry.agent)->agent_slot,
                                             session_of(entry.agent));
@@ -86,13 +88,16 @@ class RequestMix {
         if (mix_ == Mix::crowded && spec.addressing_strategy == 0) {  // to the sender's own tenant
             spec.destination = agent(kSenders + number);
         }
+        if (mix_ == Mix::closed) {
+            keep_within_tenant(spec, number);
+        }
         const routing::FibEntry sender = edge_agent(number);
         spec.source = sender.agent;
         spec.source_mac = sender.endpoint.mac;
         spec.source_ip = sender.endpoint.ip;
         spec.source_port = sender.endpoint.udp_port;
         spec.conversation = random_();
-        if (mix_ == Mix::secured) {
+        if (mix_ == Mix::closed || mix_ == Mix::secured) {
             add_tag(spec);
         }
         return build(spec);
@@ -103,6 +108,16 @@ class RequestMix {
 
     static constexpr unsigned kPayloadBytes = 100;
     static constexpr unsigned kAckBytes = 22;
+
+    [[nodiscard]] std::uint32_t tenant_of(std::uint32_t number) const {
+        return (mix_ == Mix::closed ? number % kSenders / kProviders : number) % kTenants;
+    }
+
+    void keep_within_tenant(FrameSpec& spec, std::uint32_t sender) const {
+        spec.destination = spec.addressing_strategy == 0
+                               ? agent(kSenders + sender)
+                               : requests_[sender / kProviders].destination;
+    }
 
     FrameSpec spec_of(Kind kind) {
         FrameSpec spec;
@@ -195,7 +210,7 @@ class CountedWorker {
             const std::string name = "team" + std::to_string(i);
             rules.push_back(
                 {.tenant = name,
-                 .accept_from = {mix == Mix::crowded ? name
+                 .accept_from = {mix != Mix::secured ? name
                                                      : std::string(routing::kAllTenantsWord)}});
             static_cast<void>(slots.slot_of(routing::tenant_number(rules.back().tenant)));
         }
@@ -204,8 +219,13 @@ class CountedWorker {
                                                    slots,
                                                    routing::WaysBack::create(1U << 16, 1),
                                                    std::make_shared<routing::AccessCounts>());
-        if (mix == Mix::secured) {
+        if (mix != Mix::crowded) {
             state.ports[kEdge].source_check = dataplane::SourceCheck::tag;
+        }
+        if (mix == Mix::closed) {
+            return;
+        }
+        if (mix == Mix::secured) {
             const RateValues unreached{500'000, 0, 500'000, 1'000'000'000};
             state.rate_limits =
                 limits_for(router_, {}, std::vector(RequestMix::kTenants, unreached));
@@ -250,14 +270,13 @@ struct CountedBursts {
     Mix mix = Mix::plain;
 
     [[nodiscard]] std::string name() const {
-        return std::to_string(size) + (mix == Mix::secured   ? "-secured"
-                                       : mix == Mix::crowded ? "-crowded"
-                                                             : "");
+        constexpr std::array kSuffixes{"", "-default", "-secured", "-crowded"};
+        return std::to_string(size) + kSuffixes[std::to_underlying(mix)];
     }
 };
 
 constexpr CountedBursts kCountedBursts[] = {
-    {1, 1}, {8, 4}, {64, 8}, {48, 1, Mix::secured}, {48, 1, Mix::crowded}};
+    {1, 1}, {8, 4}, {64, 8}, {48, 2, Mix::closed}, {48, 1, Mix::secured}, {48, 1, Mix::crowded}};
 constexpr double kInstructionTolerance = 0.03;
 constexpr std::string_view kHowToRecordInstructions =
     "record the new figures and commit tests/golden/instructions.txt:\n"

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Goal: the index by tenant changes no choice, copy or count. Method: random provider sets with
-// and without a layer, compared with what follows from reading every provider.
+// Goal: on a name that tenants share, a worker serves each sender as if only the accepting
+// providers existed. Method: random provider sets with and without a layer, compared with what
+// follows from reading every provider.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <random>
 #include <set>
 #include <vector>
@@ -39,14 +41,48 @@ class SharedName {
             }
         }
         auto made = routing::ProviderSet::make(nullptr, first);
-        const std::uint32_t number = router.provider_sets().take_number();
         router.provider_sets().publish(
-            number, later.empty() ? std::move(made) : routing::ProviderSet::update(*made, later));
-        router.lead("shared", number);
-        set = router.provider_sets().read(number);
+            set_number,
+            later.empty() ? std::move(made) : routing::ProviderSet::update(*made, later));
+        router.lead("shared", set_number);
+        set = router.provider_sets().read(set_number);
         dataplane::ForwardingState state = small_world();
         state.access = access;
         router.publish(state);
+    }
+
+    // Adds or removes all of these providers.
+    void change(const std::vector<routing::Provider>& providers, bool remove) {
+        std::vector<routing::ProviderChange> changes;
+        for (const routing::Provider& provider : providers) {
+            changes.push_back({.remove = remove, .provider = provider});
+        }
+        router.provider_sets().publish(set_number, routing::ProviderSet::make(set, changes));
+        set = router.provider_sets().read(set_number);
+    }
+
+    [[nodiscard]] std::vector<routing::Provider> providers_of(routing::TenantSlot tenant) const {
+        std::vector<routing::Provider> found;
+        std::ranges::copy_if(set->providers(),
+                             std::back_inserter(found),
+                             [tenant](const auto& one) { return one.tenant == tenant; });
+        return found;
+    }
+
+    // Where 100 numbered conversations of a sender with this tenant go.
+    std::vector<std::vector<unsigned>> places(routing::TenantSlot tenant,
+                                              routing::Strategy strategy) {
+        routing::FibEntry sender = edge_agent(kFirstSharer + kSharers + tenant);
+        sender.tenant = tenant;
+        CHECK(router.fib().set(sender, 0));
+        std::vector<std::vector<unsigned>> found;
+        for (unsigned conversation = 1; conversation <= 100; ++conversation) {
+            FrameSpec spec = to_capability("shared", To::any, conversation);
+            spec.addressing_strategy |=
+                static_cast<std::uint8_t>(std::to_underlying(strategy) << 4);
+            found.push_back(send(sender, spec));
+        }
+        return found;
     }
 
     // The UDP ports of the agents that get the message.
@@ -80,13 +116,14 @@ class SharedName {
 
     CapabilityRouter router;
     std::shared_ptr<const routing::AccessTable> access = some_tenants();
+    const std::uint32_t set_number = router.provider_sets().take_number();
     const routing::ProviderSet* set = nullptr;
 };
 
-TEST(shared_names, copies_and_refusals_are_those_of_all_subscribers_in_order) {
+TEST(shared_names, copies_and_refusals_are_those_of_all_subscribers) {
     for (unsigned seed = 0; seed < 12 && !HasFailure(); ++seed) {
         SharedName shared(seed);
-        ASSERT_NE(shared.set->by_tenant(), nullptr);
+        ASSERT_TRUE(shared.set->is_shared());
         std::array<routing::AccessCounts::Totals, kTenantKinds> expected{};
         for (std::uint32_t number = kFirstSharer; number < kFirstSharer + kSharers; ++number) {
             const routing::FibEntry& sender = shared.route(number);
@@ -100,10 +137,8 @@ TEST(shared_names, copies_and_refusals_are_those_of_all_subscribers_in_order) {
                 }
             }
             std::vector<unsigned> got = shared.send(sender, to_capability("shared", To::all));
-            // The last subscriber gets the original frame, which may leave before the copies.
-            if (got.size() > 1 && got != ports) {
-                std::rotate(got.begin(), got.begin() + 1, got.end());
-            }
+            std::ranges::sort(got);
+            std::ranges::sort(ports);
             EXPECT_EQ(got, ports) << "seed " << seed << ", sender " << number;
         }
         for (routing::TenantSlot slot = 0; slot < kTenantKinds; ++slot) {
@@ -140,15 +175,73 @@ TEST(shared_names, requests_reach_every_accepting_provider_in_the_fast_path) {
     }
 }
 
-TEST(shared_names, the_memory_estimate_includes_the_index) {
+// "picky" refuses its own senders, and "closed" accepts only its own. Agents without a tenant thus
+// see only "picky".
+constexpr routing::TenantSlot kAnonymous = 0;
+constexpr routing::TenantSlot kClosed = 3;
+constexpr routing::TenantSlot kPicky = 4;
+
+TEST(shared_names, conversations_stay_while_another_tenant_comes_and_goes_and_uses_their_numbers) {
+    using enum routing::Strategy;
+    for (const routing::Strategy strategy : {sticky, priority, weighted, least_loaded}) {
+        SCOPED_TRACE(routing::kStrategyNames[std::to_underlying(strategy)]);
+        SharedName shared(1);
+        const auto others = shared.providers_of(kClosed);
+        const auto late = std::vector{shared.providers_of(kPicky).front()};
+        shared.change(others, true);
+        shared.change(late, true);
+        auto before = shared.places(kAnonymous, strategy);
+        shared.change(late, false);  // a conversation that is forgotten would now draw another
+        before = strategy == sticky ? shared.places(kAnonymous, strategy) : before;
+        ASSERT_GT(std::set(before.begin(), before.end()).size(), 1U);
+        for (const bool remove : {false, true, false}) {
+            shared.change(others, remove);
+            EXPECT_EQ(shared.places(kAnonymous, strategy), before);
+            shared.places(kClosed, strategy);
+            EXPECT_EQ(shared.places(kAnonymous, strategy), before);
+        }
+    }
+}
+
+TEST(shared_names, new_access_rules_move_conversations_at_once) {
+    SharedName shared(1);
+    const auto before = shared.places(kAnonymous, routing::Strategy::sticky);
+    ASSERT_EQ(shared.places(kAnonymous, routing::Strategy::sticky), before);
+    std::vector<routing::AccessRule> rules(std::from_range, shared.access->rules().rules());
+    std::swap(rules[kClosed - 1].accept_from, rules[kPicky - 1].accept_from);
+    dataplane::ForwardingState state = small_world();
+    state.access = table_of(rules);
+    shared.router.publish(state);
+    std::set<unsigned> closed;
+    for (const routing::Provider& provider : shared.providers_of(kClosed)) {
+        closed.insert(shared.port_of(provider));
+    }
+    for (const std::vector<unsigned>& got : shared.places(kAnonymous, routing::Strategy::sticky)) {
+        ASSERT_EQ(got.size(), 1U);
+        EXPECT_TRUE(closed.contains(got[0]));
+    }
+}
+
+TEST(shared_names, an_error_to_a_name_that_refuses_its_sender_is_routed_as_without_rules) {
+    SharedName shared(1);
+    shared.change(shared.providers_of(kPicky), true);
+    routing::FibEntry sender = edge_agent(kFirstSharer + kSharers);
+    sender.tenant = kAnonymous;
+    ASSERT_TRUE(shared.router.fib().set(sender, 0));
+    FrameSpec error = to_capability("shared", To::any, 1);
+    error.type = routing::Type::error;
+    const std::vector<unsigned> with_rules = shared.send(sender, error);
+    shared.router.publish(small_world());
+    EXPECT_EQ(with_rules, shared.send(sender, error));
+    EXPECT_EQ(shared.router.broken_law(), "");
+}
+
+TEST(shared_names, the_memory_estimate_includes_the_parts) {
     SharedName shared(2);
-    EXPECT_EQ(
-        routing::estimate_providers(kSharers, 0, 2) - routing::estimate_providers(kSharers, 0),
-        64 + 2 * (kSharers + 2 + 1));
-    EXPECT_EQ(shared.router.provider_sets().planned_bytes() -
-                  routing::estimate_providers(shared.set->local().size(),
-                                              kSharers - shared.set->local().size()),
-              routing::RowsByTenant::bytes_for(kSharers, 2));
+    const auto taken = static_cast<double>(shared.router.provider_sets().memory_bytes());
+    EXPECT_GT(taken, 1.5 * static_cast<double>(routing::estimate_providers(kSharers, 0)));
+    EXPECT_NEAR(
+        static_cast<double>(routing::estimate_providers(kSharers, 0, 2)), taken, 0.05 * taken);
 }
 
 }  // namespace

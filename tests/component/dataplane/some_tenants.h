@@ -16,12 +16,9 @@ inline constexpr std::uint32_t kTenantKinds = 5;
     return static_cast<routing::TenantSlot>((number + 2) % kTenantKinds);
 }
 
-[[nodiscard]] inline std::shared_ptr<const routing::AccessTable> some_tenants() {
-    const std::vector<routing::AccessRule> rules = {
-        {.tenant = "open"},
-        {.tenant = "trying", .accept_from = {"open"}, .enforce = false},
-        {.tenant = "closed", .accept_from = {"closed"}},
-        {.tenant = "picky", .accept_from = {"closed", "@anonymous"}}};
+// The tenants get the slots from 1 on.
+[[nodiscard]] inline std::shared_ptr<const routing::AccessTable> table_of(
+    const std::vector<routing::AccessRule>& rules) {
     routing::TenantSlots slots;
     for (const routing::AccessRule& rule : rules) {
         static_cast<void>(slots.slot_of(routing::tenant_number(rule.tenant)));
@@ -30,6 +27,13 @@ inline constexpr std::uint32_t kTenantKinds = 5;
                                                   slots,
                                                   routing::WaysBack::create(1U << 20, 7),
                                                   std::make_shared<routing::AccessCounts>());
+}
+
+[[nodiscard]] inline std::shared_ptr<const routing::AccessTable> some_tenants() {
+    return table_of({{.tenant = "open"},
+                     {.tenant = "trying", .accept_from = {"open"}, .enforce = false},
+                     {.tenant = "closed", .accept_from = {"closed"}},
+                     {.tenant = "picky", .accept_from = {"closed", "@anonymous"}}});
 }
 
 // The ways in use, then the counters of all tenants.
