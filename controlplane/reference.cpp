@@ -40,7 +40,7 @@ Json finding_reference() {
     Json rows = Json::array();
     for (const FindingKind& kind : catalog().finding_kinds()) {
         Json fails = Json::array({"check"});
-        if (kind.fails >= Fails::cluster_check) {
+        if (kind.fails_cluster_check()) {
             fails.push_back("cluster check");
         }
         if (kind.fails >= Fails::readiness) {

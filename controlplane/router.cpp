@@ -16,6 +16,7 @@
 #include "controlplane/backup/backup_module.h"
 #include "controlplane/bonds/bonds_module.h"
 #include "controlplane/cluster/cluster_module.h"
+#include "controlplane/completeness/completeness_module.h"
 #include "controlplane/config/socket_defaults.h"
 #include "controlplane/core/frame_io.h"
 #include "controlplane/core/module_name.h"
@@ -44,7 +45,6 @@
 #include "controlplane/routes/paths_module.h"
 #include "controlplane/routes/route_commands.h"
 #include "controlplane/routes/routes_module.h"
-#include "controlplane/routes/settling_module.h"
 #include "controlplane/rules/rules_module.h"
 #include "controlplane/service/service_module.h"
 #include "controlplane/shared_address/shared_address_module.h"
@@ -86,7 +86,7 @@ using AllModules = ModuleKinds<Tables,
                                RoutesModule,
                                PathsModule,
                                HostMtuModule,
-                               SettlingModule,
+                               CompletenessModule,
                                RouteCommands,
                                IdentityModule,
                                AgentsModule,
@@ -247,7 +247,7 @@ void Router::add_routes() {
                                     neighbours,
                                     routes.router_table()});
     add<HostMtuModule>({config_, rib, *publisher_, get<NeighboursModule>(), paths});
-    add<SettlingModule>({*publisher_, routes.router_table(), rib});
+    add<CompletenessModule>({*publisher_, routes.router_table(), rib, get<StoreModule>()});
     add<RouteCommands>({config_,
                         clock_,
                         fib,
@@ -294,8 +294,8 @@ void Router::add_agents() {
                                       routes.fib_writer(),
                                       maintenance.discovery(),
                                       maintenance.access(),
-                                      identity});
-    agents.capabilities().settle_by(get<SettlingModule>().settling());
+                                      identity,
+                                      get<CompletenessModule>().completeness()});
     agents.registrar().ask_tenants(std::bind_front(&AccessModule::tenant_of, &get<AccessModule>()));
     add<StrayModule>(
         {config_, tables, *publisher_, io, neighbours, identity.ownership(), agents.registrar()});
@@ -306,7 +306,7 @@ void Router::add_agents() {
                         get<PortCommands>().rates(),
                         neighbours,
                         maintenance,
-                        agents.capabilities()});
+                        agents});
     add<StatsModule>({config_, tables, *publisher_, io, agents});
     add<AgentCommands>({config_,
                         clock_,
@@ -375,7 +375,7 @@ Router::Result Router::open_cluster() {
                                                            routes.fib_writer(),
                                                            routes.router_table(),
                                                            get<PathsModule>(),
-                                                           get<SettlingModule>(),
+                                                           get<CompletenessModule>(),
                                                            get<IdentityModule>().ownership(),
                                                            get<StrayModule>().strays(),
                                                            get<AgentsModule>(),
@@ -397,7 +397,7 @@ void Router::add_operation(std::optional<LogLevel> log_level) {
                         routes.router_table(),
                         get<PathsModule>().path_tests(),
                         agents,
-                        get<SettlingModule>().settling(),
+                        get<CompletenessModule>().completeness(),
                         cluster == nullptr ? nullptr : &cluster->cluster(),
                         {get<Ports>(), workers, get<FrameIo>(), get<PathsModule>()}});
     add<SiteAddressModule>({config_,

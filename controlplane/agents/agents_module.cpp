@@ -119,8 +119,13 @@ AgentsModule::AgentsModule(const Parts& parts)
                     parts.router_table,
                     parts.access,
                     parts.spare_threads,
+                    parts.completeness,
                     parts.config),
-      patterns_(parts.builder, rib_.names(), capabilities_.index(), parts.config.capabilities),
+      patterns_(parts.builder,
+                rib_.names(),
+                capabilities_.index(),
+                parts.completeness.left_out(),
+                parts.config.capabilities),
       registrar_(rib_, capabilities_, patterns_, RegistrarOptions{}) {
     capabilities_.match_by(patterns_);
     capabilities_.discover_by(parts.discovery);
@@ -234,6 +239,7 @@ bool AgentsModule::poll(Phase phase, std::uint64_t now_ms) {
         case Phase::admit:
             note_refusal();
             registrar_.set_unsettled(parts_.publisher.state().unsettled);
+            registrar_.set_outage(parts_.publisher.state().has_outage);
             registrar_.set_condition(condition_for_newcomers());
             serve_tried_registrations(now_ms);
             break;
@@ -447,9 +453,11 @@ void AgentsModule::serve_capability(unsigned worker, const Punted& punted, std::
         return;
     }
     const auto version = static_cast<std::uint32_t>(rib_.version());
-    const auto answer = patterns_.answer(header->destination, name, now_ms, version);
+    const bool is_published =
+        routing::Addressing{header->addressing()} == routing::Addressing::capability_all;
+    const auto answer = patterns_.answer(header->destination, name, now_ms, version, is_published);
     if (answer != Patterns::Answer::matched && answer != Patterns::Answer::offered) {
-        if (routing::Addressing{header->addressing()} == routing::Addressing::capability_all) {
+        if (is_published) {
             patterns_.note_unsubscribed();
         }
         parts_.io.drop_answered(punted.frame, punted.ingress, Drop::unknown_capability, now_ms);

@@ -55,6 +55,7 @@ class AgentsModule final : public Module {
         routing::Discovery& discovery;
         const routing::AccessLog& access;
         IdentityModule& identity;
+        Completeness& completeness;
     };
 
     // An agent has registered or deregistered. Its change is not in the Fib yet.
@@ -83,9 +84,9 @@ class AgentsModule final : public Module {
     [[nodiscard]] Capabilities& capabilities() noexcept { return capabilities_; }
 
     // Whether workers see all changes of offers up to this time, with their patterns compiled.
-    [[nodiscard]] bool has_published(std::uint64_t until_ms) const noexcept {
-        return capabilities_.index().has_published_all(until_ms) &&
-               patterns_.directory().table().waiting() == 0;
+    [[nodiscard]] bool has_published(std::uint64_t until_ms, bool with_slow) const noexcept {
+        return capabilities_.index().has_published_all(until_ms, with_slow) &&
+               patterns_.has_installed(until_ms);
     }
 
     [[nodiscard]] const ForeignOffers& foreign_offers() const noexcept { return foreign_offers_; }

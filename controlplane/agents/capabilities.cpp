@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <functional>
 #include <memory>
+#include <ranges>
 #include <utility>
 
 #include "controlplane/agents/patterns.h"
@@ -69,11 +70,13 @@ Capabilities::Capabilities(routing::Rib& rib,
                            const RouterTable& router_table,
                            const routing::AccessLog& access,
                            SpareThreads& spare_threads,
+                           Completeness& completeness,
                            const Config& config)
     : rib_(rib),
       fib_(fib),
       router_table_(router_table),
       access_(access),
+      completeness_(completeness),
       local_first_(config.capabilities.local_first),
       publish_ms_(config.capabilities.publish_ms),
       sets_(qsbr, set_count(config)),
@@ -87,7 +90,7 @@ std::vector<std::uint32_t> Capabilities::take_changes(std::span<const routing::O
     std::vector<std::uint32_t> patterns;
     follow_outages(now_ms);
     for (const routing::OfferChange& change : changes) {
-        if (change.remove && change.provider.state != routing::AgentState::stopped) {
+        if (change.remove) {
             note_former(change, now_ms);
         }
         log_change(change, now_ms);
@@ -122,14 +125,21 @@ void Capabilities::note_former(const routing::OfferChange& change, std::uint64_t
     const routing::Provider& provider = change.provider;
     const std::uint64_t settled_ms = now_ms - std::min(now_ms, settled_for_ms(provider, now_ms));
     const Outage outage = provider.router < outages_.size() ? outages_[provider.router] : Outage{};
-    const bool was_out = outage.ended_ms > now_ms - std::min(now_ms, Settling::kSettleMs);
+    const bool was_out = outage.ended_ms > now_ms - std::min(now_ms, Completeness::kSettleMs);
     const routing::OfferNames::Name& name = rib_.names().at(change.number);
-    if (was_out) {
+    const bool was_stopped = provider.state == routing::AgentState::stopped;
+    if (!was_stopped && (was_out || completeness_.may_have_restarted(provider.router))) {
         history_.note_lost(name.kind, name.id, now_ms);
     }
-    formers_.add({.agent = provider.agent,
+    if (name.is_subscription) {
+        return;  // it holds no message that a caller searches for
+    }
+    // A search must know that a stopped provider was there, but never asks it, so it gets no id.
+    formers_.add({.agent = was_stopped ? routing::AgentId{} : provider.agent,
                   .removed_ms = now_ms,
-                  .reachable_until_ms = was_out ? std::max(outage.began_ms, settled_ms) : now_ms,
+                  .reachable_until_ms = was_stopped ? settled_ms
+                                        : was_out   ? std::max(outage.began_ms, settled_ms)
+                                                    : now_ms,
                   .heard_until_ms = provider.is_silent(fib_.loads()) ? settled_ms : now_ms,
                   .router = provider.router,
                   .tenant = provider.tenant,
@@ -179,7 +189,7 @@ std::optional<std::vector<const routing::Provider*>> Capabilities::possible_choi
     std::uint64_t conversation,
     std::uint64_t now_ms) const {
     const std::uint64_t sent_ms = query.sent_ms(now_ms);
-    const std::uint64_t from_ms = sent_ms - std::min(sent_ms, Settling::kSettleMs);
+    const std::uint64_t from_ms = sent_ms - std::min(sent_ms, Completeness::kSettleMs);
     const auto changes = changes_since(query.name, from_ms);
     if (!changes || configured_ms_ >= sent_ms || has_lost_router_since(sent_ms) ||
         !formers(query, now_ms).is_complete) {
@@ -195,7 +205,7 @@ std::optional<std::vector<const routing::Provider*>> Capabilities::possible_choi
     auto choices = routing::possible_choices(
         {.set = set, .changes = *changes, .was_usable = was_usable, .local_first = local_first_},
         routing::conversation_key(conversation, routing::capability_id(query.name)));
-    // In place of a provider that refuses the sender, workers search the whole set.
+    // Routers of 1.5.0 replace a provider that refuses the sender by any other.
     const bool is_known = choices && std::ranges::none_of(*changes, is_hidden) &&
                           std::ranges::none_of(*choices, [&](const routing::Provider* one) {
                               return is_hidden(*one);
@@ -211,8 +221,8 @@ bool Capabilities::may_use_patterns(std::string_view name, std::uint64_t sent_ms
 Directory::Formers Capabilities::formers(const Query& query, std::uint64_t now_ms) const {
     const std::uint64_t sent_ms = query.sent_ms(now_ms);
     return {.log = &formers_,
-            .is_complete = settling_ != nullptr && settling_->has_served_since(sent_ms) &&
-                           formers_.is_complete_since(sent_ms),
+            .is_complete =
+                completeness_.has_served_since(sent_ms) && formers_.is_complete_since(sent_ms),
             .with_patterns = may_use_patterns(query.name, sent_ms)};
 }
 
@@ -247,13 +257,26 @@ const routing::ProviderSet* Capabilities::providers(std::string_view name, std::
             Patterns::Answer::matched) {
         return nullptr;
     }
-    const routing::FibEntry* const entry = fib_.find(routing::capability_key(id));
-    return entry == nullptr ? nullptr : sets_.read(entry->provider_set());
+    return sets_.read(set_in_fib(id));
 }
 
-const routing::ProviderSet* Capabilities::pattern_listeners(std::string_view name) const {
-    return sets_.listeners(index_.set_of(rib_.names().find(routing::OfferKind::name, name)))
-        .by_pattern;
+std::uint32_t Capabilities::set_in_fib(const routing::AgentId& id) const {
+    const routing::FibEntry* const entry = fib_.find(routing::capability_key(id));
+    return entry == nullptr || entry->kind != routing::RouteKind::capability
+               ? 0
+               : entry->provider_set();
+}
+
+routing::Listeners Capabilities::listeners(std::string_view name, std::uint64_t now_ms) const {
+    const routing::AgentId id = routing::capability_id(name);
+    const routing::AgentId topic = routing::topic_id(id);
+    const std::uint32_t providers = index_.set_of(rib_.names().find(id));
+    const std::uint32_t subscribers = index_.set_of(rib_.names().find(topic));
+    const bool is_matched =
+        patterns_ != nullptr && patterns_->any() &&
+        patterns_->answer(id, name, now_ms, static_cast<std::uint32_t>(rib_.version()), true) ==
+            Patterns::Answer::matched;
+    return sets_.listeners(providers, is_matched ? set_in_fib(topic) : subscribers);
 }
 
 void Capabilities::discover(std::string_view name, std::uint64_t now_ms) {
@@ -269,14 +292,20 @@ void Capabilities::discover(std::string_view name, std::uint64_t now_ms) {
 std::vector<routing::AgentId> Capabilities::providers_here(const routing::AgentId& key,
                                                            std::size_t count) const {
     std::vector<routing::AgentId> agents;
-    const routing::FibEntry* const entry = fib_.find(key);
-    const routing::ProviderSet* const set =
-        entry == nullptr || entry->kind != routing::RouteKind::capability
-            ? nullptr
-            : sets_.read(entry->provider_set());
-    if (set != nullptr) {
-        for (const routing::Provider& provider : set->local().part(0, count)) {
-            agents.push_back(provider.agent);
+    // The question does not say whether it is about a publication.
+    for (const routing::AgentId& each : {key, routing::topic_id(key)}) {
+        const routing::FibEntry* const entry = fib_.find(each);
+        const routing::ProviderSet* const set =
+            entry == nullptr || entry->kind != routing::RouteKind::capability
+                ? nullptr
+                : sets_.read(entry->provider_set());
+        if (set == nullptr) {
+            continue;
+        }
+        for (const routing::Provider& provider : set->local().part(0, count - agents.size())) {
+            if (!std::ranges::contains(agents, provider.agent)) {
+                agents.push_back(provider.agent);
+            }
         }
     }
     return agents;
@@ -342,9 +371,60 @@ bool Capabilities::has_lost_router_since(std::uint64_t at_ms) const {
     });
 }
 
-bool Capabilities::has_lost_provider(std::string_view name, std::uint64_t since_ms) const {
-    return std::max(history_.of_name(routing::capability_id(name)).lost_ms,
-                    history_.of_patterns().lost_ms) > since_ms;
+bool Capabilities::has_unreachable_provider(const routing::ProviderSet& set) const {
+    routing::RouterMask unreachable;
+    for (const auto& [slot, router] : std::views::enumerate(router_table_.routers())) {
+        if (router.member && router.silent && !router.out && !router.withdrawn) {
+            unreachable.set_out(static_cast<std::uint16_t>(slot), true);
+        }
+    }
+    return unreachable.version() != 0 && has_provider_at(set, unreachable);
+}
+
+routing::Missing Capabilities::missing(const Query& query,
+                                       const routing::ProviderSet* set,
+                                       std::uint64_t now_ms) {
+    const routing::AgentId id = routing::capability_id(query.name);
+    const std::uint32_t offer = rib_.names().find(id);
+    const bool of_listeners = query.wants_listeners();
+    const std::uint32_t topic = of_listeners ? rib_.names().find(routing::topic_id(id)) : 0;
+    const bool is_offered = index_.is_offered(offer) || index_.is_offered(topic);
+    Completeness::Name name{.text = query.name,
+                            .is_unindexed = set == nullptr && !is_offered && patterns_ != nullptr &&
+                                            patterns_->any() &&
+                                            patterns_->has_match(query.name, of_listeners)};
+    if (query.is_search()) {
+        return completeness_.for_search(name, query.sent_ms(now_ms), now_ms);
+    }
+    name.is_local = (query.flags & query_flag::local_only) != 0 && !query.subscribers_after;
+    const bool of_subscribers = query.subscribers_after.has_value();
+    const bool with_patterns = !is_offered || of_listeners;
+    const std::uint64_t called_ms = now_ms - std::min<std::uint64_t>(now_ms, query.call_age_ms);
+    const std::uint64_t known_ms = called_ms - std::min(called_ms, Completeness::kKnownMs / 2);
+    name.lost_ms = std::max({history_.of_name(id).lost_ms,
+                             of_listeners ? history_.of_name(routing::topic_id(id)).lost_ms : 0,
+                             with_patterns ? history_.of_patterns().lost_ms : 0});
+    name.is_unindexed |=
+        !index_.has_published(offer, known_ms) || !index_.has_published(topic, known_ms);
+    // A publisher gets an error from the workers for these, and sees which subscribers are out.
+    if (set != nullptr && !of_subscribers) {
+        const routing::Listeners listed =
+            of_listeners
+                ? listeners(query.name, now_ms)
+                : routing::Listeners{.providers = set,
+                                     .lacks_patterns = sets_.lacks_patterns(set_in_fib(id))};
+        name.lacks_patterns = with_patterns && listed.lacks_patterns;
+        name.has_unreachable =
+            (query.flags & (query_flag::all_states | query_flag::local_only)) == 0 &&
+            std::ranges::any_of(listed.sets(), [this](const routing::ProviderSet* each) {
+                return each != nullptr && has_unreachable_provider(*each);
+            });
+    }
+    const routing::Missing cause = completeness_.for_list(name, of_subscribers, called_ms, now_ms);
+    if (of_subscribers && cause == routing::Missing::nothing) {
+        completeness_.note_list(now_ms);
+    }
+    return cause;
 }
 
 bool Capabilities::has_changed_providers(const Query& query, std::uint64_t now_ms) const {
@@ -361,24 +441,21 @@ bool Capabilities::has_changed_providers(const Query& query, std::uint64_t now_m
 bool Capabilities::is_complete(const Query& query,
                                const routing::ProviderSet& set,
                                std::uint64_t now_ms) const {
-    if (settling_ == nullptr || !query.since_ms || query.subscribers_after ||
-        (query.flags & query_flag::listeners) != 0) {
+    if (!query.is_search() || (query.flags & query_flag::listeners) != 0) {
         return false;
     }
     const std::uint64_t sent_ms = now_ms - std::min<std::uint64_t>(now_ms, *query.since_ms);
     const OfferHistory::Changes& changes = history_.of_name(routing::capability_id(query.name));
-    if (settling_->is_itself_unsettled(now_ms) || !settling_->has_served_since(sent_ms) ||
+    if (completeness_.is_itself_unsettled(now_ms) || !completeness_.has_served_since(sent_ms) ||
         changes.affect(sent_ms, now_ms) ||
         (may_use_patterns(query.name, sent_ms) && history_.of_patterns().affect(sent_ms, now_ms))) {
         return false;
     }
     routing::RouterMask doubtful;
-    std::uint16_t slot = 0;
-    for (const RouterSlot& router : router_table_.routers()) {
-        doubtful.set_out(
-            slot, settling_->is_peer_unsettled(slot, now_ms) || router.out_since_ms >= sent_ms);
-        ++slot;
+    for (const auto& [slot, router] : std::views::enumerate(router_table_.routers())) {
+        doubtful.set_out(static_cast<std::uint16_t>(slot), router.out_since_ms >= sent_ms);
     }
+    completeness_.mark_doubtful(doubtful, sent_ms, now_ms);
     return !has_provider_at(set, doubtful);
 }
 

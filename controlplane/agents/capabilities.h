@@ -42,6 +42,7 @@ class Capabilities final : public Directory, public ProvidersHere {
                  const RouterTable& router_table,
                  const routing::AccessLog& access,
                  SpareThreads& spare_threads,
+                 Completeness& completeness,
                  const Config& config);
 
     // Takes changed offers into the index. The Fib must already have their agents. Returns the
@@ -77,13 +78,10 @@ class Capabilities final : public Directory, public ProvidersHere {
     // `discovery` asks other routers. It must outlive the last call of discover().
     void discover_by(routing::Discovery& discovery) noexcept { discovery_ = &discovery; }
 
-    // `settling` must outlive the last call of is_complete().
-    void settle_by(const Settling& settling) noexcept { settling_ = &settling; }
-
     [[nodiscard]] const routing::ProviderSet* providers(std::string_view name,
                                                         std::uint64_t now_ms) override;
-    [[nodiscard]] const routing::ProviderSet* pattern_listeners(
-        std::string_view name) const override;
+    [[nodiscard]] routing::Listeners listeners(std::string_view name,
+                                               std::uint64_t now_ms) const override;
     void discover(std::string_view name, std::uint64_t now_ms) override;
     [[nodiscard]] bool hides(const routing::Provider& provider, std::uint64_t asker) const override;
     [[nodiscard]] routing::Load load(const routing::Provider& provider) const override;
@@ -98,6 +96,9 @@ class Capabilities final : public Directory, public ProvidersHere {
     [[nodiscard]] bool has_lost_router_since(std::uint64_t at_ms) const override;
     [[nodiscard]] bool has_changed_providers(const Query& query,
                                              std::uint64_t now_ms) const override;
+    [[nodiscard]] routing::Missing missing(const Query& query,
+                                           const routing::ProviderSet* set,
+                                           std::uint64_t now_ms) override;
     [[nodiscard]] bool is_complete(const Query& query,
                                    const routing::ProviderSet& set,
                                    std::uint64_t now_ms) const override;
@@ -113,10 +114,6 @@ class Capabilities final : public Directory, public ProvidersHere {
 
     [[nodiscard]] std::vector<routing::AgentId> providers_here(const routing::AgentId& key,
                                                                std::size_t count) const override;
-
-    // Whether the name, or any pattern, may have lost a provider at a router that is out of
-    // service, since this time.
-    [[nodiscard]] bool has_lost_provider(std::string_view name, std::uint64_t since_ms) const;
 
     [[nodiscard]] const FormerProviders& former_providers() const noexcept { return formers_; }
 
@@ -137,23 +134,25 @@ class Capabilities final : public Directory, public ProvidersHere {
         std::uint64_t ended_ms = 0;  // UINT64_MAX: it lasts
     };
 
+    [[nodiscard]] std::uint32_t set_in_fib(const routing::AgentId& id) const;
     void follow_outages(std::uint64_t now_ms);
     void note_former(const routing::OfferChange& change, std::uint64_t now_ms);
     void log_change(const routing::OfferChange& change, std::uint64_t now_ms);
     // nullopt: they are not known.
     [[nodiscard]] std::optional<std::vector<routing::Provider>> changes_since(
         std::string_view name, std::uint64_t at_ms) const;
+    [[nodiscard]] bool has_unreachable_provider(const routing::ProviderSet& set) const;
     [[nodiscard]] bool may_use_patterns(std::string_view name, std::uint64_t sent_ms) const;
 
     routing::Rib& rib_;
     const routing::Fib& fib_;
     const RouterTable& router_table_;
     const routing::AccessLog& access_;
+    Completeness& completeness_;
     bool local_first_;
     std::uint64_t publish_ms_;
     Patterns* patterns_ = nullptr;
     routing::Discovery* discovery_ = nullptr;
-    const Settling* settling_ = nullptr;
     OfferHistory history_;
     FormerProviders formers_;
     ProviderChanges changes_;

@@ -96,7 +96,13 @@ Json state_of(const Patterns& patterns, std::uint32_t number) {
                                                     : "compiling";
 }
 
-// `number` is that of OfferNames, or 0.
+std::size_t subscribers_of(const CapabilityCommands::Parts& parts, const OfferKey& offer) {
+    const ProviderSet* const set = parts.capabilities.index().providers_of(
+        parts.rib.names().find(offer.kind, offer.text, true));
+    return set == nullptr ? 0 : set->providers().size();
+}
+
+// `number` is that of the providers in OfferNames, or 0.
 Json capability_row(const CapabilityCommands::Parts& parts,
                     const OfferKey& offer,
                     std::uint32_t number) {
@@ -107,6 +113,7 @@ Json capability_row(const CapabilityCommands::Parts& parts,
              {"providers", set == nullptr ? 0 : set->providers().size()},
              {"available", set == nullptr ? 0 : set->available(parts.fib.routers())},
              {"available_here", set == nullptr ? 0 : set->local().size()},
+             {"subscribers", subscribers_of(parts, offer)},
              {"bytes", set == nullptr ? 0 : set->memory_bytes()},
              {"matching", set == nullptr ? Json(nullptr) : state_of(parts.patterns, number)}};
     const auto& series = parts.stats.names().series_of(offer);
@@ -257,7 +264,8 @@ Outcome CapabilityCommands::show_capabilities(const Page& page) {
          next != exported.end() && rows.size() < page.limit;
          ++next, ++at) {
         const auto& [offer, series] = *next;
-        if (series->is_listed || parts_.stats.providers_of(offer) != nullptr) {
+        if (series->is_listed || parts_.stats.providers_of(offer) != nullptr ||
+            subscribers_of(parts_, offer) != 0) {
             rows.push_back(capability_row(parts_, offer, names.find(offer.kind, offer.text)));
         }
     }
@@ -266,8 +274,13 @@ Outcome CapabilityCommands::show_capabilities(const Page& page) {
     for (; at < last && rows.size() < page.limit; ++at) {
         const auto number = static_cast<std::uint32_t>(at - exported.size() + 1);
         const OfferKey offer{names.at(number).kind, names.at(number).text};
-        if (index.providers_of(number) != nullptr && !exported.contains(offer)) {
-            rows.push_back(capability_row(parts_, offer, number));
+        if (index.providers_of(number) == nullptr || exported.contains(offer)) {
+            continue;
+        }
+        // Subscribers are counted in the row of the providers, if there are any.
+        const std::uint32_t of_providers = names.find(offer.kind, offer.text);
+        if (number == of_providers || index.providers_of(of_providers) == nullptr) {
+            rows.push_back(capability_row(parts_, offer, of_providers));
         }
     }
     const routing::CapabilityCounts& counts = index.counts();
@@ -311,7 +324,9 @@ Outcome CapabilityCommands::show_capability(const std::string& name, const Page&
                                        : parts_.capabilities.providers(name, parts_.clock.now_ms());
     if (set == nullptr) {
         parts_.capabilities.discover(name, parts_.clock.now_ms());
-        return refuse(code::not_found, "no agent offers " + name);
+        const bool is_topic = subscribers_of(parts_, offer) != 0;
+        return refuse(code::not_found,
+                      "no agent offers " + name + (is_topic ? "; it has only subscribers" : ""));
     }
     const std::uint8_t flags = all ? query_flag::all_states : std::uint8_t{0};
     const routing::ProviderList providers = set->providers();

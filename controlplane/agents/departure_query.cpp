@@ -21,6 +21,8 @@ constexpr std::size_t kFormerPatternsPerPage = 4;  // that are compiled
 // In the reply's kTlvFormerProviders.
 constexpr std::uint8_t kHasAllFormers = 1;
 constexpr std::uint8_t kIsNarrowed = 2;
+constexpr std::uint8_t kOmitsGone = 4;     // a provider that may have had the message is gone
+constexpr std::uint8_t kOmitsCrashed = 8;  // and has not deregistered
 
 bool former_pattern_matches(const FormerProviders::Former& former, std::string_view name) {
     const bool is_glob = former.kind == routing::OfferKind::glob;
@@ -61,13 +63,14 @@ bool may_have_message(const SearchPage& page,
            !page.directory.hides(provider, page.query.tenant);
 }
 
-// `room` is what `tlvs` can hold. Returns false if a former provider may be missing.
-bool write_formers(const SearchPage& page, routing::TlvWriter& tlvs, std::size_t room) {
+// `room` is what `tlvs` can hold. Returns the flags, except kIsNarrowed.
+unsigned write_formers(const SearchPage& page, routing::TlvWriter& tlvs, std::size_t room) {
     const Query& query = page.query;
     const Directory::Formers formers = page.directory.formers(query, page.now_ms);
     if (formers.log == nullptr) {
-        return false;
+        return 0;
     }
+    unsigned flags = formers.is_complete ? kHasAllFormers : 0U;
     const std::uint64_t end = formers.log->next_number();
     std::uint64_t at = formers.log->first_since(query.sent_ms(page.now_ms));
     if (query.cursor >= kFormerCursor) {
@@ -82,13 +85,19 @@ bool write_formers(const SearchPage& page, routing::TlvWriter& tlvs, std::size_t
             !may_have_message(page, former, omits_silent)) {
             continue;
         }
-        const Departure::Verdict verdict = page.cluster.departure_of(former.agent).verdict;
-        if (former.is_pattern() && verdict != Departure::Verdict::gone) {
+        const Departure::Verdict verdict = former.agent.is_nil()
+                                               ? Departure::Verdict::gone
+                                               : page.cluster.departure_of(former.agent).verdict;
+        const unsigned omits = verdict != Departure::Verdict::gone ? 0U
+                               : former.agent.is_nil()             ? kOmitsGone | kOmitsCrashed
+                                                                   : kOmitsGone;
+        if (former.is_pattern() && (omits == 0 || (flags & omits) != omits)) {
             ++patterns;
             if (!former_pattern_matches(former, query.name)) {
                 continue;
             }
         }
+        flags |= omits;
         if (verdict != Departure::Verdict::may_run) {
             continue;
         }
@@ -102,7 +111,7 @@ bool write_formers(const SearchPage& page, routing::TlvWriter& tlvs, std::size_t
     if (at < end) {
         tlvs.put_u32(routing::Tlv::cursor, static_cast<std::uint32_t>(at) | kFormerCursor);
     }
-    return formers.is_complete;
+    return flags;
 }
 
 }  // namespace
@@ -153,10 +162,10 @@ std::optional<std::size_t> SearchPage::write(std::span<std::uint8_t> room) const
         }
     }
     routing::TlvWriter tlvs(room.subspan(bytes));
-    const bool is_complete = write_formers(*this, tlvs, room.size() - bytes);
-    if (set != nullptr || tlvs.size() != 0) {
+    const unsigned flags = write_formers(*this, tlvs, room.size() - bytes);
+    if (set != nullptr || tlvs.size() != 0 || (flags & kOmitsGone) != 0) {
         tlvs.put_u8(static_cast<routing::Tlv>(kTlvFormerProviders),
-                    (is_complete ? kHasAllFormers : 0) | (narrowed ? kIsNarrowed : 0));
+                    static_cast<std::uint8_t>(flags | (narrowed ? kIsNarrowed : 0U)));
     }
     return bytes + tlvs.size();
 }

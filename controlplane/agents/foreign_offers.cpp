@@ -71,7 +71,7 @@ void ForeignOffers::review_some() {
     next_slot_ = slot < writer_.offer_slots() ? std::optional(slot) : std::nullopt;
 }
 
-// A barred offer becomes the removal of a stopped provider, which no search lists as a former one.
+// A barred offer becomes the removal of a stopped provider, which no search lists.
 void ForeignOffers::apply_rules(routing::OfferChange& change) {
     const std::uint64_t key = foreign_offer_key(change.number, change.provider.agent_slot);
     bool was_barred = false;

@@ -10,7 +10,7 @@
 #include <span>
 #include <vector>
 
-#include "controlplane/routes/settling.h"
+#include "controlplane/completeness/completeness.h"
 #include "routing/base/big_endian.h"
 #include "routing/capability/offer.h"
 
@@ -21,12 +21,12 @@ class OfferHistory {
     struct Changes {
         std::uint64_t removed_ms = 0;  // 0: never
         std::uint64_t updated_ms = 0;  // a provider was added, has moved or has changed
-        std::uint64_t lost_ms = 0;     // one was removed while its router was out of service
+        std::uint64_t lost_ms = 0;     // one was removed while its router was out or restarting
 
         // Whether they may hide the receiver of a message sent at `sent_ms` or later. A removed
         // provider may be alive, and may have registered where this router does not know it yet.
         [[nodiscard]] bool affect(std::uint64_t sent_ms, std::uint64_t now_ms) const noexcept {
-            const std::uint64_t recent_ms = now_ms - std::min(now_ms, Settling::kSettleMs);
+            const std::uint64_t recent_ms = now_ms - std::min(now_ms, Completeness::kSettleMs);
             return removed_ms >= std::min(sent_ms, recent_ms) ||
                    updated_ms >= std::max(sent_ms, recent_ms);
         }

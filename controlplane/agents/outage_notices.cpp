@@ -71,7 +71,7 @@ void OutageNotices::turn(std::uint64_t now_ms) {
         next =
             check_closed(next->first, next->second, now_ms) ? std::next(next) : closed_.erase(next);
     }
-    if (next_bucket_ < bucket_count_ && due_.size() < kOutageNoticesQueued) {
+    if (is_notifying_all() && due_.size() < kOutageNoticesQueued) {
         scan_agents(now_ms);
     }
     std::size_t left = due_.empty() ? 0 : std::min(kOutageNoticesPerTurn, io_.room_to_originate());

@@ -56,16 +56,21 @@ std::vector<Trial> run_trials(std::vector<std::string> texts) {
 Patterns::Patterns(Builder& builder,
                    const routing::OfferNames& names,
                    routing::CapabilityIndex& index,
+                   LeftOutOffers& left_out,
                    const CapabilitiesConfig& config)
     : builder_(builder),
       names_(names),
       index_(index),
+      left_out_(left_out),
+      unmatched_ttl_ms_(config.negative_ttl_ms),
       directory_(table_options(config), names_options(config)) {
     index_.match_by([this](std::string_view name) { return directory_.match(name); });
 }
 
 void Patterns::set_options(const CapabilitiesConfig& config) {
+    unmatched_ttl_ms_ = config.negative_ttl_ms;
     directory_.set_options(table_options(config), names_options(config));
+    may_have_installed_ = true;
 }
 
 std::expected<PatternValidator::Judgement, RibError> Patterns::judge(std::span<Offer> offers,
@@ -87,7 +92,7 @@ std::expected<PatternValidator::Judgement, RibError> Patterns::judge(std::span<O
             return std::unexpected(RibError{ErrorCode::malformed, "pattern: " + read.error()});
         }
         offer.text = read->pattern.text;
-        const std::uint32_t number = names_.find(offer.kind, offer.text);
+        const std::uint32_t number = names_.find(offer.kind, offer.text, offer.is_subscription);
         if (number != 0 && directory_.table().contains(number)) {
             const std::string_view failure = directory_.table().failure(number);
             if (!failure.empty()) {
@@ -163,8 +168,10 @@ void Patterns::take_changes(std::span<const std::uint32_t> offers, std::uint64_t
         const routing::OfferNames::Name& name = names_.at(number);
         const bool in = directory_.table().contains(number);
         if (name.holders == 0) {
-            directory_.remove(number);
+            remove(number);
         } else if (!in) {
+            uninstalled_.try_emplace(number, name.id, now_ms);
+            may_have_installed_ = true;
             auto read = routing::read_pattern(kind_of(name.kind), name.text);
             if (read) {
                 directory_.add(number, std::move(*read), now_ms, name.user.tenant);
@@ -177,11 +184,43 @@ void Patterns::take_changes(std::span<const std::uint32_t> offers, std::uint64_t
 
 void Patterns::drop(std::span<const std::uint32_t> patterns) {
     for (const std::uint32_t number : patterns) {
-        directory_.remove(number);
+        remove(number);
+    }
+}
+
+void Patterns::remove(std::uint32_t number) {
+    may_have_installed_ = directory_.remove(number) || may_have_installed_;
+    if (const auto removed = uninstalled_.extract(number)) {
+        left_out_.remove(removed.mapped().id);
+    }
+}
+
+void Patterns::follow_installs() {
+    const routing::PatternTable& table = directory_.table();
+    for (auto next = uninstalled_.begin(); next != uninstalled_.end();) {
+        auto& [number, pattern] = *next++;
+        const auto state =
+            table.contains(number) ? table.state(number) : routing::PatternState::failed;
+        if (state == routing::PatternState::ready) {
+            left_out_.remove(pattern.id);
+            uninstalled_.erase(std::uint32_t{number});
+        } else if (state == routing::PatternState::failed &&
+                   !std::exchange(pattern.is_left_out, true)) {
+            const routing::OfferNames::Name& name = names_.at(number);
+            log_at(LogLevel::warning,
+                   "patterns",
+                   "pattern " + name.text +
+                       " matches nothing, because it could not be compiled; raise [capabilities] "
+                       "database_mb");
+            left_out_.put(pattern.id, {{Offer{.kind = name.kind, .text = name.text}}});
+        }
     }
 }
 
 void Patterns::turn(std::uint64_t now_ms) {
+    if (std::exchange(may_have_installed_, false)) {
+        follow_installs();
+    }
     try_regexes();
     build(now_ms);
     const std::uint64_t late_globs = directory_.table().counts().late_globs;
@@ -213,6 +252,7 @@ void Patterns::build(std::uint64_t now_ms) {
             if (done->built.build.adds()) {
                 index_.match_again();
             }
+            may_have_installed_ = true;
             const std::string failure = directory_.finish(std::move(*done));
             if (!failure.empty()) {
                 ++counts_.build_fails;
@@ -254,20 +294,38 @@ void Patterns::try_regexes() {
     });
 }
 
-Patterns::Answer Patterns::answer(const routing::AgentId& id,
+bool Patterns::has_match(std::string_view name, bool is_published) {
+    return !receivers(directory_.match(name), is_published).empty();
+}
+
+std::vector<std::uint32_t> Patterns::receivers(std::span<const std::uint32_t> patterns,
+                                               bool is_published) const {
+    std::vector<std::uint32_t> kept(patterns.begin(), patterns.end());
+    std::erase_if(kept, [&](std::uint32_t pattern) {
+        return !is_published && names_.at(pattern).is_subscription;
+    });
+    return kept;
+}
+
+Patterns::Answer Patterns::answer(const routing::AgentId& name_id,
                                   std::string_view name,
                                   std::uint64_t now_ms,
-                                  std::uint32_t version) {
+                                  std::uint32_t version,
+                                  bool is_published) {
+    const routing::AgentId id = is_published ? routing::topic_id(name_id) : name_id;
     // The frame may be older than the offer of this name.
-    if (index_.is_offered(names_.find(OfferKind::name, name))) {
+    if (index_.is_offered(names_.find(name_id)) || index_.is_offered(names_.find(id))) {
         return Answer::offered;
     }
     const auto found = directory_.look_up(id, name, now_ms);
-    const bool matched = !found.patterns.empty();
+    const std::vector<std::uint32_t> patterns = receivers(found.patterns, is_published);
+    const bool matched = !patterns.empty();
     ++(matched ? counts_.matched : counts_.unmatched);
-    const bool put =
-        matched ? index_.put_matched(id, found.patterns, version)
-                : index_.put_unmatched(id, static_cast<std::uint32_t>(found.until_ms), version);
+    const std::uint64_t until_ms =
+        found.patterns.empty() ? found.until_ms : now_ms + unmatched_ttl_ms_;
+    const bool put = matched
+                         ? index_.put_matched(id, patterns, version)
+                         : index_.put_unmatched(id, static_cast<std::uint32_t>(until_ms), version);
     forget();
     if (!put) {
         ++counts_.no_room;

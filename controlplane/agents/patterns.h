@@ -7,9 +7,11 @@
 // expression waits here as a copy of its frame.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <expected>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -17,6 +19,7 @@
 #include <vector>
 
 #include "controlplane/agents/pattern_validator.h"
+#include "controlplane/completeness/left_out_offers.h"
 #include "controlplane/config/config.h"
 #include "controlplane/process/builder.h"
 #include "routing/base/fair_shares.h"
@@ -51,6 +54,7 @@ class Patterns final : public PatternValidator {
     Patterns(Builder& builder,
              const routing::OfferNames& names,
              routing::CapabilityIndex& index,
+             LeftOutOffers& left_out,
              const CapabilitiesConfig& config);
 
     [[nodiscard]] std::expected<Judgement, routing::RibError> judge(
@@ -76,15 +80,31 @@ class Patterns final : public PatternValidator {
     // offered: an agent offers exactly this name, so the index has it already.
     enum class Answer { matched, unmatched, no_room, offered };
 
-    // Looks the name up in the patterns and puts the result into the index. `id` is the id of
-    // the name.
-    [[nodiscard]] Answer answer(const routing::AgentId& id,
+    // Looks the name up in the patterns and puts the result into the index: under the id of the
+    // name, or for a publication under its topic_id().
+    [[nodiscard]] Answer answer(const routing::AgentId& name_id,
                                 std::string_view name,
                                 std::uint64_t now_ms,
-                                std::uint32_t version);
+                                std::uint32_t version,
+                                bool is_published = false);
 
     // True: lcores must punt messages to unknown capabilities, because a pattern may match.
     [[nodiscard]] bool any() const noexcept { return directory_.table().patterns() > 0; }
+
+    [[nodiscard]] bool has_match(std::string_view name, bool is_published);
+
+    // Whether each pattern that was offered by this time matches, or counts as left out.
+    [[nodiscard]] bool has_installed(std::uint64_t until_ms) const noexcept {
+        return std::ranges::all_of(uninstalled_, [=](const auto& each) {
+            return each.second.is_left_out || each.second.since_ms > until_ms;
+        });
+    }
+
+    // The number of patterns that could not be installed.
+    [[nodiscard]] std::size_t left_out() const noexcept {
+        return static_cast<std::size_t>(std::ranges::count_if(
+            uninstalled_, [](const auto& each) { return each.second.is_left_out; }));
+    }
 
     [[nodiscard]] const routing::PatternDirectory& directory() const noexcept { return directory_; }
 
@@ -111,6 +131,17 @@ class Patterns final : public PatternValidator {
     void reserve(std::uint64_t bytes) noexcept { reserved_bytes_ = bytes; }
 
   private:
+    struct Uninstalled {
+        routing::AgentId id;
+        std::uint64_t since_ms = 0;
+        bool is_left_out = false;
+    };
+
+    // Those of the patterns that get a message. Subscriptions get only publications.
+    [[nodiscard]] std::vector<std::uint32_t> receivers(std::span<const std::uint32_t> patterns,
+                                                       bool is_published) const;
+    void remove(std::uint32_t number);
+    void follow_installs();
     void build(std::uint64_t now_ms);
     void try_regexes();
     void forget();
@@ -118,6 +149,11 @@ class Patterns final : public PatternValidator {
     Builder& builder_;
     const routing::OfferNames& names_;
     routing::CapabilityIndex& index_;
+    LeftOutOffers& left_out_;
+    // By number: each accepted pattern, until the table shows that it matches.
+    std::map<std::uint32_t, Uninstalled> uninstalled_;
+    bool may_have_installed_ = false;
+    std::uint32_t unmatched_ttl_ms_;
     routing::PatternDirectory directory_;
     routing::PatternVerdicts verdicts_{kVerdictsMax};
     std::deque<KeptRequest> kept_;

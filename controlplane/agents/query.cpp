@@ -9,6 +9,7 @@
 #include "routing/base/big_endian.h"
 #include "routing/capability/capability_name.h"
 #include "routing/capability/listeners.h"
+#include "routing/capability/tenant_parts.h"
 #include "routing/frame/message.h"
 
 namespace posthaste::controlplane {
@@ -56,6 +57,11 @@ bool is_long_out(const Provider& provider,
                  const Query& query,
                  const Directory& directory,
                  std::uint64_t now_ms) {
+    // No router has selected a provider that was stopped before the message was sent.
+    if (query.since_ms && provider.state == routing::AgentState::stopped &&
+        directory.settled_for_ms(provider, now_ms) > *query.since_ms) {
+        return true;
+    }
     // The asker's previous router may have reached a member that this one cannot reach.
     if (query.asker_here_ms < query.since_ms && directory.is_live_member(provider.router)) {
         return false;
@@ -136,14 +142,40 @@ std::uint8_t flags_in_effect(const Query& query,
 }
 
 routing::Listeners sets_to_list(const Query& query,
-                                const routing::ProviderSet& set,
-                                const Directory& directory) {
-    return {&set,
-            (query.flags & query_flag::listeners) != 0 ? directory.pattern_listeners(query.name)
-                                                       : nullptr};
+                                const routing::ProviderSet* set,
+                                const Directory& directory,
+                                std::uint64_t now_ms) {
+    return query.wants_listeners() ? directory.listeners(query.name, now_ms)
+                                   : routing::Listeners{.providers = set};
+}
+
+// The one part of the set that the asker may see, or else the set. Other tenants then neither
+// lengthen a list nor shift its cursor.
+const routing::ProviderSet& narrowed(const routing::ProviderSet& set,
+                                     const Query& query,
+                                     const Directory& directory) {
+    const std::vector<const routing::ProviderSet*> parts = visible_parts(set, query, directory);
+    return parts.size() == 1 ? *parts.front() : set;
 }
 
 }  // namespace
+
+std::vector<const routing::ProviderSet*> visible_parts(const routing::ProviderSet& set,
+                                                       const Query& query,
+                                                       const Directory& directory) {
+    std::vector<const routing::ProviderSet*> parts;
+    for_each_part(set, [&](const routing::TenantPart& part) {
+        if (!directory.hides({.agent = {}, .tenant = part.tenant}, query.tenant)) {
+            parts.push_back(part.set);
+        }
+    });
+    return parts;
+}
+
+void put_provider(const Provider& provider, const Directory& directory, routing::TlvWriter& tlvs) {
+    std::array<std::uint8_t, kProviderFixedBytes + kRouterNameMax> value{};
+    tlvs.put(Tlv::provider, std::span(value).first(describe(provider, directory, value)));
+}
 
 bool has_steady_provider(const routing::ProviderSet& set,
                          const Query& query,
@@ -154,8 +186,12 @@ bool has_steady_provider(const routing::ProviderSet& set,
                !directory.hides(provider, query.tenant) &&
                directory.settled_for_ms(provider, now_ms) > query.since_ms;
     };
-    return query.since_ms && (std::ranges::any_of(set.local().part(0, kSearchedMax), is_steady) ||
-                              std::ranges::any_of(set.remote().part(0, kSearchedMax), is_steady));
+    if (!query.since_ms) {
+        return false;
+    }
+    const routing::ProviderSet& seen = narrowed(set, query, directory);
+    return std::ranges::any_of(seen.local().part(0, kSearchedMax), is_steady) ||
+           std::ranges::any_of(seen.remote().part(0, kSearchedMax), is_steady);
 }
 
 std::expected<Query, std::string> parse_query(std::span<const std::uint8_t> payload) {
@@ -189,7 +225,11 @@ std::expected<Query, std::string> parse_query(std::span<const std::uint8_t> payl
                 if (value.size() != 1) {
                     return std::unexpected(std::string("the flags of a query have 1 byte"));
                 }
-                query.flags = value[0];
+                query.flags = value[0] & static_cast<std::uint8_t>(~query_flag::partial);
+                query.accepts_partial = value[0] != query.flags;
+                break;
+            case Tlv::call_age:
+                query.call_age_ms = value.size() == 4 ? routing::read_u32(value) : 0;
                 break;
             case Tlv::since:
                 if (value.size() != 4) {
@@ -206,6 +246,9 @@ std::expected<Query, std::string> parse_query(std::span<const std::uint8_t> payl
     }
     if (!routing::is_capability_name(query.name)) {
         return std::unexpected(std::string("a query names one capability"));
+    }
+    if ((query.flags & query_flag::by_id) != 0) {
+        query.providers_after.swap(query.subscribers_after);
     }
     return query;
 }
@@ -240,22 +283,23 @@ std::size_t next_wanted(const routing::ProviderSet& set,
 const routing::ProviderSet* providers_for(const Query& query,
                                           Directory& directory,
                                           std::uint64_t now_ms) {
-    const routing::ProviderSet* const set = directory.providers(query.name, now_ms);
-    if (set == nullptr) {
+    const routing::Listeners listed =
+        sets_to_list(query,
+                     query.wants_listeners() ? nullptr : directory.providers(query.name, now_ms),
+                     directory,
+                     now_ms);
+    if (listed.first() == nullptr) {
         directory.discover(query.name, now_ms);
         return nullptr;
     }
-    const auto is_hidden = [&](const Provider& one) { return directory.hides(one, query.tenant); };
     const auto hides_all = [&](const routing::ProviderSet* each) {
-        if (each == nullptr) {
-            return true;
-        }
-        const routing::ProviderList all = each->providers();
-        return !all.empty() && all.size() <= kPassedPerReply &&
-               std::all_of(all.begin(), all.end(), is_hidden);
+        return each == nullptr ||
+               (!each->providers().empty() && visible_parts(*each, query, directory).empty());
     };
-    return std::ranges::all_of(sets_to_list(query, *set, directory).sets(), hides_all) ? nullptr
-                                                                                       : set;
+    // A publisher is told that all subscribers reject it.
+    const bool is_unknown =
+        !query.subscribers_after && std::ranges::all_of(listed.sets(), hides_all);
+    return is_unknown ? nullptr : listed.first();
 }
 
 std::optional<std::size_t> write_reply(const Query& query,
@@ -263,45 +307,42 @@ std::optional<std::size_t> write_reply(const Query& query,
                                        const Directory& directory,
                                        std::span<std::uint8_t> room,
                                        std::uint64_t now_ms) {
-    // The cursor counts through both sets.
-    const routing::Listeners listed = sets_to_list(query, set, directory);
-    const routing::ProviderSet* const second = listed.by_pattern;
-    const std::size_t middle = set.providers().size();
-    const std::size_t end = middle + (second == nullptr ? 0 : second->providers().size());
+    const routing::Listeners listed = sets_to_list(query, &set, directory, now_ms);
     std::array<std::uint8_t, kProviderFixedBytes + kRouterNameMax> value{};
     routing::TlvWriter tlvs(room);
     const std::uint8_t flags = flags_in_effect(query, set, directory, now_ms);
-    const auto next = [&](std::size_t from) {
-        const std::size_t found = next_wanted(set, from, directory.routers(), flags);
-        return found < middle || second == nullptr
-                   ? found
-                   : middle +
-                         next_wanted(
-                             *second, from - std::min(from, middle), directory.routers(), flags);
-    };
     const bool omits_silent = has_steady_provider(set, query, directory, now_ms);
-    std::size_t at = next(query.cursor);
     std::size_t passed = 0;
-    for (; at < end && passed < kPassedPerReply; at = next(at + 1)) {
-        const routing::ProviderSet* const in = at < middle || second == nullptr ? &set : second;
-        const Provider& provider = in->providers()[at < middle ? at : at - middle];
-        if (listed.repeats(in, provider) || directory.hides(provider, query.tenant) ||
-            is_long_out(provider, query, directory, now_ms) ||
-            (omits_silent && is_long_silent(provider, query, directory, now_ms))) {
-            ++passed;
+    std::size_t before = 0;  // the cursor counts through all sets
+    for (const routing::ProviderSet* const in : listed.sets()) {
+        if (in == nullptr) {
             continue;
         }
-        const std::size_t bytes = describe(provider, directory, value);
-        if (tlvs.size() + routing::kTlvHeadBytes + bytes + kCursorBytes > room.size()) {
-            break;
+        const routing::ProviderSet& seen = narrowed(*in, query, directory);
+        const routing::ProviderList rows = seen.providers();
+        std::size_t at = query.cursor - std::min<std::size_t>(query.cursor, before);
+        for (; (at = next_wanted(seen, at, directory.routers(), flags)) < rows.size(); ++at) {
+            const Provider& provider = rows[at];
+            if (passed < kPassedPerReply &&
+                (listed.repeats(in, provider) || directory.hides(provider, query.tenant) ||
+                 is_long_out(provider, query, directory, now_ms) ||
+                 (omits_silent && is_long_silent(provider, query, directory, now_ms)))) {
+                ++passed;
+                continue;
+            }
+            const std::size_t bytes = describe(provider, directory, value);
+            if (passed < kPassedPerReply &&
+                tlvs.size() + routing::kTlvHeadBytes + bytes + kCursorBytes <= room.size()) {
+                tlvs.put(Tlv::provider, std::span<const std::uint8_t>(value).first(bytes));
+                continue;
+            }
+            if (tlvs.size() == 0 && (passed < kPassedPerReply || room.size() < kQueryRoom)) {
+                return std::nullopt;  // a cursor alone would return the same page for ever
+            }
+            tlvs.put_u32(Tlv::cursor, static_cast<std::uint32_t>(before + at));
+            return tlvs.size();
         }
-        tlvs.put(Tlv::provider, std::span<const std::uint8_t>(value).first(bytes));
-    }
-    if (at < end) {
-        if (tlvs.size() == 0 && (passed < kPassedPerReply || room.size() < kQueryRoom)) {
-            return std::nullopt;  // a cursor alone would return the same page for ever
-        }
-        tlvs.put_u32(Tlv::cursor, static_cast<std::uint32_t>(at));
+        before += rows.size();
     }
     return tlvs.size();
 }

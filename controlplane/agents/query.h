@@ -12,7 +12,10 @@
 #include <string_view>
 #include <vector>
 
+#include "routing/capability/listeners.h"
 #include "routing/capability/provider_set.h"
+#include "routing/frame/answer_flags.h"
+#include "routing/frame/message.h"
 #include "routing/lookup/load_table.h"
 #include "routing/lookup/router_mask.h"
 
@@ -29,6 +32,10 @@ inline constexpr std::uint8_t unavailable_only = 4;
 inline constexpr std::uint8_t listeners = 8;  // all that get a message to all
 // Only those that the sticky strategy may have chosen for the query's one candidate, if known.
 inline constexpr std::uint8_t possible_choices = 16;
+// The asker accepts a list that may be incomplete. A search always does.
+inline constexpr std::uint8_t partial = 32;
+// A list of several pages is in id order. Only all_states then applies.
+inline constexpr std::uint8_t by_id = 64;
 }  // namespace query_flag
 
 // In the header of an unsettled reply: see Directory::is_complete().
@@ -47,12 +54,24 @@ struct Query {
     std::uint8_t flags = 0;
     // Providers that have been at a router out of use for longer are left out.
     std::optional<std::uint32_t> since_ms;
+    std::uint32_t call_age_ms = 0;
+    bool accepts_partial = false;
     std::uint64_t tenant = 0;  // of the asker, as in Credentials; it is not in the payload
+    bool may_offer = true;     // whether that tenant may offer the name
     routing::AgentId asker{};
     std::uint64_t asker_here_ms = UINT64_MAX;  // time since the asker registered at this router
     std::optional<routing::AgentId> subscribers_after{};  // asks for a subscriber list
+    std::optional<routing::AgentId> providers_after{};    // the same TLV, with the flag by_id
     bool wants_formers = false;
     std::vector<SearchCandidate> candidates{};
+
+    // Whether it asks for the providers that may have a message.
+    [[nodiscard]] bool is_search() const noexcept { return since_ms && !subscribers_after; }
+
+    // Whether it asks for the agents that get a publication.
+    [[nodiscard]] bool wants_listeners() const noexcept {
+        return subscribers_after || (flags & query_flag::listeners) != 0;
+    }
 
     // The start of the period that the query asks about.
     [[nodiscard]] std::uint64_t sent_ms(std::uint64_t now_ms) const noexcept {
@@ -73,70 +92,57 @@ class Directory {
     // Routers that are out of service. No frame reaches the agents behind them.
     [[nodiscard]] virtual const routing::RouterMask& routers() const = 0;
 
-    // Providers of the patterns that match a name which agents offer. Null: there are none.
-    [[nodiscard]] virtual const routing::ProviderSet* pattern_listeners(
-        std::string_view /*name*/) const {
-        return nullptr;
-    }
+    // The agents that get a publication to the name.
+    [[nodiscard]] virtual routing::Listeners listeners(std::string_view name,
+                                                       std::uint64_t now_ms) const = 0;
 
     // Whether the provider's tenant refuses messages of the asker's.
-    [[nodiscard]] virtual bool hides(const routing::Provider& /*provider*/,
-                                     std::uint64_t /*asker*/) const {
-        return false;
-    }
+    [[nodiscard]] virtual bool hides(const routing::Provider& provider,
+                                     std::uint64_t asker) const = 0;
 
     // For how long all of the provider's messages have gone to its present router.
-    [[nodiscard]] virtual std::uint64_t settled_for_ms(const routing::Provider& /*provider*/,
-                                                       std::uint64_t /*now_ms*/) const {
-        return UINT64_MAX;
-    }
+    [[nodiscard]] virtual std::uint64_t settled_for_ms(const routing::Provider& provider,
+                                                       std::uint64_t now_ms) const = 0;
 
     // For how much of that time the router has been out of use. 0: it is in use, or the time is not
     // known.
-    [[nodiscard]] virtual std::uint64_t out_for_ms(const routing::Provider& /*provider*/,
-                                                   std::uint64_t /*now_ms*/) const {
-        return 0;
-    }
+    [[nodiscard]] virtual std::uint64_t out_for_ms(const routing::Provider& provider,
+                                                   std::uint64_t now_ms) const = 0;
 
     // Time since the provider's router went out of use, or otherwise since its route was written.
-    [[nodiscard]] virtual std::uint64_t unchanged_for_ms(const routing::Provider& /*provider*/,
-                                                         std::uint64_t /*now_ms*/) const {
-        return UINT64_MAX;
-    }
+    [[nodiscard]] virtual std::uint64_t unchanged_for_ms(const routing::Provider& provider,
+                                                         std::uint64_t now_ms) const = 0;
 
-    [[nodiscard]] virtual bool prefers_local_providers() const { return false; }
+    [[nodiscard]] virtual bool prefers_local_providers() const = 0;
 
     // Whether the cluster considers the router alive, even if this one cannot reach it.
-    [[nodiscard]] virtual bool is_live_member(std::uint16_t /*router*/) const { return false; }
+    [[nodiscard]] virtual bool is_live_member(std::uint16_t router) const = 0;
 
     // Whether a router is about to leave, or has gone out of use at this time or later.
-    [[nodiscard]] virtual bool has_lost_router_since(std::uint64_t /*at_ms*/) const {
-        return false;
-    }
+    [[nodiscard]] virtual bool has_lost_router_since(std::uint64_t at_ms) const = 0;
 
     // Whether the providers that workers select from may have changed in the query's period.
-    [[nodiscard]] virtual bool has_changed_providers(const Query& /*query*/,
-                                                     std::uint64_t /*now_ms*/) const {
-        return false;
-    }
+    [[nodiscard]] virtual bool has_changed_providers(const Query& query,
+                                                     std::uint64_t now_ms) const = 0;
+
+    // Why the answer to the query may lack providers. `set` is null if none is known.
+    [[nodiscard]] virtual routing::Missing missing(const Query& query,
+                                                   const routing::ProviderSet* set,
+                                                   std::uint64_t now_ms) = 0;
 
     // Whether the reasons for which this router is unsettled cannot hide the receiver of a message
     // that it has forwarded to the capability within the query's `since_ms`.
-    [[nodiscard]] virtual bool is_complete(const Query& /*query*/,
-                                           const routing::ProviderSet& /*set*/,
-                                           std::uint64_t /*now_ms*/) const {
-        return false;
-    }
+    [[nodiscard]] virtual bool is_complete(const Query& query,
+                                           const routing::ProviderSet& set,
+                                           std::uint64_t now_ms) const = 0;
 
     // The providers of `set` that the sticky strategy may have chosen for this conversation in the
     // query's period. nullopt: they are many, or not known.
     [[nodiscard]] virtual std::optional<std::vector<const routing::Provider*>> possible_choices(
-        const Query& /*query*/,
-        const routing::ProviderSet& /*set*/,
-        std::uint64_t /*conversation*/,
-        std::uint64_t /*now_ms*/) const {
-        return std::nullopt;
-    }
+        const Query& query,
+        const routing::ProviderSet& set,
+        std::uint64_t conversation,
+        std::uint64_t now_ms) const = 0;
 
     struct Formers {
         const FormerProviders* log = nullptr;
@@ -144,9 +150,7 @@ class Directory {
         bool with_patterns = false;  // patterns may have served the name in that period
     };
 
-    [[nodiscard]] virtual Formers formers(const Query& /*query*/, std::uint64_t /*now_ms*/) const {
-        return {};
-    }
+    [[nodiscard]] virtual Formers formers(const Query& query, std::uint64_t now_ms) const = 0;
 
     // Up to 32 bytes.
     [[nodiscard]] virtual std::string_view router_name(std::uint16_t router) const = 0;
@@ -167,6 +171,10 @@ class Directory {
 [[nodiscard]] const routing::ProviderSet* providers_for(const Query& query,
                                                         Directory& directory,
                                                         std::uint64_t now_ms);
+
+// The parts of the set whose tenants accept the asker; a set of one tenant is its own part.
+[[nodiscard]] std::vector<const routing::ProviderSet*> visible_parts(
+    const routing::ProviderSet& set, const Query& query, const Directory& directory);
 
 // Whether some provider has run throughout the query's period, so that no silent one was chosen.
 [[nodiscard]] bool has_steady_provider(const routing::ProviderSet& set,
@@ -194,5 +202,7 @@ inline constexpr std::size_t kQueryRoom = 64;
                                                                 const Directory& directory,
                                                                 std::span<std::uint8_t> room,
                                                                 std::uint64_t now_ms);
+
+void put_provider(const routing::Provider&, const Directory&, routing::TlvWriter& tlvs);
 
 }  // namespace posthaste::controlplane

@@ -21,6 +21,7 @@ using Bytes = std::span<const std::uint8_t>;
 constexpr std::size_t kSessionBytes = 5;
 constexpr std::uint8_t kMultiHomed = 1;  // a flag of the session
 constexpr std::uint8_t kTlvAnnouncedOffers = 71;
+constexpr std::uint8_t kTlvSubscription = 76;  // marks the preceding offer
 
 // 32-bit FNV-1a.
 std::uint32_t announced_hash(std::string_view text) {
@@ -154,6 +155,12 @@ std::expected<RegisterRequest, std::string> parse_register(Bytes payload) {
             for (Bytes rest = tlvs.value(); rest.size() >= 4; rest = rest.subspan(4)) {
                 request.announced.push_back(routing::read_u32(rest));
             }
+        }
+        if (tlvs.type() == kTlvSubscription) {
+            if (request.offers.empty() || !request.offers.back().has_subscription_numbers()) {
+                return std::unexpected("a subscription follows an offer of priority 0, weight 1");
+            }
+            request.offers.back().is_subscription = true;
         }
         const std::string_view wrong =
             read_tlv(static_cast<Tlv>(tlvs.type()), tlvs.value(), once, request);

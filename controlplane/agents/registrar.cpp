@@ -9,6 +9,7 @@
 #include "controlplane/agents/sender_endpoint.h"
 #include "controlplane/agents/subscriber_list.h"
 #include "controlplane/capability_stats/stats_report.h"
+#include "controlplane/completeness/completeness.h"
 #include "routing/access/access_rules.h"
 #include "routing/base/mix.h"
 #include "routing/frame/answer_flags.h"
@@ -24,6 +25,7 @@ using routing::Endpoint;
 using routing::ErrorCode;
 using routing::FrameKind;
 using routing::FrameView;
+using routing::Missing;
 using routing::RibError;
 using routing::Shared;
 using routing::ShareUsed;
@@ -79,6 +81,15 @@ std::size_t answer_with(const ControlRequest& request,
                         std::uint16_t reasons = 0) {
     return routing::answer_in_place(
         request.frame, request.view, type, ErrorCode::none, tlvs, reasons);
+}
+
+std::uint16_t partial_flags(Missing missing) {
+    return missing == Missing::nothing ? 0 : answer_flag::unsettled | answer_flag::unreachable;
+}
+
+std::vector<std::uint8_t> missing_tlv(Missing missing, std::size_t room) {
+    std::vector<std::uint8_t> tlv{std::to_underlying(Tlv::missing), 1, std::to_underlying(missing)};
+    return missing == Missing::nothing || room < tlv.size() ? std::vector<std::uint8_t>() : tlv;
 }
 
 // A step of the handshake, like a cookie: it is neither logged nor limited by the rate of errors.
@@ -160,7 +171,8 @@ std::size_t acknowledge_registration(const ControlRequest& request,
                                      const routing::Registration& held,
                                      bool adds,
                                      std::uint32_t stats_token,
-                                     std::uint16_t mtu) {
+                                     std::uint16_t mtu,
+                                     std::uint16_t flags) {
     constexpr std::uint16_t kEthernetMtu = 1'500;
     std::array<std::uint8_t, 7 * routing::kTlvHeadBytes + 3 * sizeof(std::uint32_t) + sizeof mtu>
         buffer{};
@@ -193,7 +205,7 @@ std::size_t acknowledge_registration(const ControlRequest& request,
         tlvs.size() + routing::kTlvHeadBytes <= answer_room(request.view)) {
         tlvs.put(Tlv::drained, std::string_view());
     }
-    return answer_with(request, Type::ack, std::span(buffer).first(tlvs.size()));
+    return answer_with(request, Type::ack, std::span(buffer).first(tlvs.size()), flags);
 }
 
 }  // namespace
@@ -480,7 +492,7 @@ Registrar::Served Registrar::register_agent(const ControlRequest& request, std::
     return ControlOutcome{
         .drop = Drop::none,
         .answer_bytes = acknowledge_registration(
-            request, held.registration, asked->adds, stats_token(held), smallest_mtu_),
+            request, held.registration, asked->adds, stats_token(held), smallest_mtu_, ack_flags_),
         .registered = request.from,
         .moved_from = moved_from,
         .agent = agent,
@@ -499,7 +511,7 @@ Registrar::Served Registrar::deregister_agent(const ControlRequest& request, std
     // A late request: the agent has moved to another process since, or a slower worker delivered
     // it.
     if (rib_.has_left(agent, request.from)) {
-        return ControlOutcome{.answer_bytes = answer_with(request, Type::ack)};
+        return ControlOutcome{.answer_bytes = answer_with(request, Type::ack, {}, ack_flags_)};
     }
     if (authenticator_ != nullptr) {
         if (auto allowed = authenticator_->may_deregister(request, now_ms);
@@ -522,7 +534,7 @@ Registrar::Served Registrar::deregister_agent(const ControlRequest& request, std
     }
     ++counters_.deregistered;
     return ControlOutcome{.drop = Drop::none,
-                          .answer_bytes = answer_with(request, Type::ack),
+                          .answer_bytes = answer_with(request, Type::ack, {}, ack_flags_),
                           .agent = agent,
                           .requester = request.requester};
 }
@@ -551,42 +563,65 @@ Registrar::Served Registrar::answer_query(const ControlRequest& request, std::ui
     if (!query) {
         return std::unexpected(Refusal{ErrorCode::malformed, query.error()});
     }
-    // Any list lets a flush succeed. Without one, the publisher retries, and fails after 10 s.
-    if (query->subscribers_after && knows_subscribers_ &&
-        !knows_subscribers_(query->name, now_ms)) {
-        return std::unexpected(Refusal{ErrorCode::overloaded, "this router lacks routes"});
-    }
     query->asker = request.header.source;
     query->tenant = asker->registration.credentials.tenant;
+    query->may_offer = !query->subscribers_after || authenticator_ == nullptr ||
+                       authenticator_->tenants().may_offer(query->tenant, {.text = query->name});
     query->asker_here_ms = now_ms - std::min(now_ms, asker->registered_at_ms);
-    const routing::ProviderSet* const set = providers_for(*query, directory_, now_ms);
+    return list_providers(request, *query, now_ms);
+}
+
+Registrar::Served Registrar::list_providers(const ControlRequest& request,
+                                            const Query& query,
+                                            std::uint64_t now_ms) {
+    const routing::ProviderSet* const set = providers_for(query, directory_, now_ms);
+    Missing missing = directory_.missing(query, set, now_ms);
+    const bool is_unsettled = unsettled_ || missing != Missing::nothing;
+    // A search is not affected by a router that has none of the providers.
+    const bool complete = is_unsettled && missing != Missing::table_full && set != nullptr &&
+                          directory_.is_complete(query, *set, now_ms);
+    missing = complete ? Missing::nothing : missing;
+    if (missing != Missing::nothing && !query.accepts_partial && !query.is_search()) {
+        return std::unexpected(Refusal{.code = ErrorCode::overloaded,
+                                       .detail = std::string(text_of(missing)),
+                                       .missing = missing});
+    }
     std::vector<std::uint8_t> room(answer_room(request.view));
     const auto status_of = [this](const routing::Provider& provider) {
         return subscriber_status(provider, rib_, *admission_);
     };
     std::optional<std::size_t> bytes = 0;
-    if (query->wants_formers) {
-        bytes = SearchPage{*query, set, directory_, *admission_, now_ms}.write(room);
+    if (query.wants_formers) {
+        bytes = SearchPage{query, set, directory_, *admission_, now_ms}.write(room);
     } else if (set != nullptr) {
-        bytes = query->subscribers_after
-                    ? write_subscribers(*query, *set, directory_, status_of, room, now_ms)
-                    : write_reply(*query, *set, directory_, room, now_ms);
+        const bool has_pages = set->providers().size() * kQueryRoom > room.size();
+        bytes = query.subscribers_after || query.providers_after ||
+                        (has_pages && (query.flags & query_flag::by_id) != 0)
+                    ? write_subscribers(query, *set, directory_, status_of, room, now_ms)
+                    : write_reply(query, *set, directory_, room, now_ms);
     }
-    if (set == nullptr && bytes == std::size_t{0} && !query->subscribers_after &&
-        (query->flags & query_flag::unavailable_only) == 0) {
-        return std::unexpected(Refusal{ErrorCode::unknown_capability, "nobody has " + query->name});
+    if (set == nullptr && bytes == std::size_t{0} && !query.subscribers_after &&
+        (query.flags & query_flag::unavailable_only) == 0) {
+        return std::unexpected(Refusal{.code = ErrorCode::unknown_capability,
+                                       .detail = "nobody has " + query.name,
+                                       .missing = missing});
     }
     ++counters_.queries;
     if (!bytes) {
         return std::unexpected(Refusal{
             ErrorCode::too_large,
-            query->wants_formers ? "pad this query to 73 bytes" : "pad a query to 64 bytes"});
+            query.wants_formers ? "pad this query to 73 bytes" : "pad a query to 64 bytes"});
     }
-    const bool complete =
-        unsettled_ && set != nullptr && directory_.is_complete(*query, *set, now_ms);
-    const std::uint16_t flags = unsettled_flag() | (complete ? kCompleteListFlag : 0);
-    return ControlOutcome{.answer_bytes = answer_with(
-                              request, Type::query_reply, std::span(room).first(*bytes), flags)};
+    const std::uint16_t flags = (is_unsettled ? answer_flag::unsettled : 0) |
+                                (complete ? kCompleteListFlag : 0) | partial_flags(missing);
+    // The performative byte of a reply has the cause.
+    return ControlOutcome{.answer_bytes =
+                              routing::answer_in_place(request.frame,
+                                                       request.view,
+                                                       Type::query_reply,
+                                                       ErrorCode{std::to_underlying(missing)},
+                                                       std::span(room).first(*bytes),
+                                                       flags)};
 }
 
 ControlOutcome Registrar::refuse(std::uint16_t ingress,
@@ -620,19 +655,17 @@ ControlOutcome Registrar::refuse(std::uint16_t ingress,
     const std::uint16_t reasons =
         (is_query || routing::is_about_destination(refusal.code) ? unsettled_flag() : 0) |
         (is_interrupted && can_wait ? answer_flag::unsettled : 0) |
-        (refusal.is_taken ? answer_flag::taken : 0) |
+        (refusal.is_taken ? answer_flag::taken : 0) | partial_flags(refusal.missing) |
         (refusal.holder_is_down ? answer_flag::unreachable : 0);
+    std::vector<std::uint8_t> tlvs = missing_tlv(refusal.missing, answer_room(view));
+    tlvs.insert_range(tlvs.begin(),
+                      error_with_time(refusal.code,
+                                      refusal.detail,
+                                      Tlv::retry_ms,
+                                      can_wait ? wait_ms : std::nullopt,
+                                      answer_room(view) - tlvs.size()));
     outcome.answer_bytes =
-        routing::answer_in_place(frame,
-                                 view,
-                                 Type::error,
-                                 refusal.code,
-                                 error_with_time(refusal.code,
-                                                 refusal.detail,
-                                                 Tlv::retry_ms,
-                                                 can_wait ? wait_ms : std::nullopt,
-                                                 answer_room(view)),
-                                 reasons);
+        routing::answer_in_place(frame, view, Type::error, refusal.code, tlvs, reasons);
     return outcome;
 }
 
@@ -653,9 +686,17 @@ std::size_t Registrar::answer_dropped(std::uint16_t ingress,
     }
     // A message to an agent that all routers have denied is dropped by its worker, not here.
     const bool unreachable = why == Drop::unknown_agent || why == Drop::neighbour_unresolved;
+    const Query query{.name = std::string(routing::capability_name_in(first, view))};
+    const bool is_extended =
+        (routing::header_of(first.data(), view).flags & routing::flag::extended) != 0;
+    const Missing missing = is_extended && why == Drop::unknown_capability
+                                ? directory_.missing(query, nullptr, now_ms)
+                                : Missing::nothing;
     const std::uint16_t reasons = (unreachable ? answer_flag::unreachable : 0) |
+                                  (missing != Missing::nothing ? answer_flag::unsettled : 0) |
                                   (routing::is_about_destination(code) ? unsettled_flag() : 0);
-    return routing::answer_in_place(first, view, Type::error, code, {}, reasons);
+    return routing::answer_in_place(
+        first, view, Type::error, code, missing_tlv(missing, answer_room(view)), reasons);
 }
 
 std::uint32_t Registrar::unknown_until_ms(const AgentId& agent,

@@ -121,6 +121,11 @@ class Registrar {
     // While the tables may be incomplete, errors and query replies say so.
     void set_unsettled(bool unsettled) noexcept { unsettled_ = unsettled; }
 
+    // While another router may miss the subscribers here, acks say so.
+    void set_outage(bool has_outage) noexcept {
+        ack_flags_ = has_outage ? routing::answer_flag::outage : 0;
+    }
+
     void set_start_time(std::uint64_t now_ms) noexcept { started_ms_ = now_ms; }
 
     // The agent's session is about to end, and counts as deregistered.
@@ -147,16 +152,13 @@ class Registrar {
     // Default: a query for a tenant is malformed.
     void ask_tenants(TenantOf tenant_of) { tenant_of_ = std::move(tenant_of); }
 
-    // `knows` tells whether the tables have all subscribers of a name. Default: they have.
-    void ask_coverage(std::function<bool(std::string_view name, std::uint64_t now_ms)> knows) {
-        knows_subscribers_ = std::move(knows);
-    }
-
     void set_options(const RegistrarOptions& options);
 
     // Sets the admission check for new agents, which must outlive the registrar. Default: all
     // are admitted.
     void ask(ClusterAdmission& admission) noexcept { admission_ = &admission; }
+
+    [[nodiscard]] const ClusterAdmission& admission() const noexcept { return *admission_; }
 
     // It must outlive the registrar. Default: proofs are ignored, and the last register wins.
     void authenticate_by(Authenticator& authenticator) noexcept { authenticator_ = &authenticator; }
@@ -184,6 +186,9 @@ class Registrar {
     [[nodiscard]] Served register_agent(const ControlRequest& request, std::uint64_t now_ms);
     [[nodiscard]] Served deregister_agent(const ControlRequest& request, std::uint64_t now_ms);
     [[nodiscard]] Served answer_query(const ControlRequest& request, std::uint64_t now_ms);
+    [[nodiscard]] Served list_providers(const ControlRequest& request,
+                                        const Query& query,
+                                        std::uint64_t now_ms);
     // True: the request can be decided now. False: it is kept until the holder of its id has been
     // asked, or its patterns have been tried.
     [[nodiscard]] std::expected<bool, Refusal> judge(const ControlRequest& request,
@@ -215,7 +220,6 @@ class Registrar {
     PatternValidator& patterns_;
     NoCluster alone_;
     ClusterAdmission* admission_ = &alone_;
-    std::function<bool(std::string_view, std::uint64_t)> knows_subscribers_;
     Authenticator* authenticator_ = nullptr;
     routing::SharedRate requests_;
     routing::ShareLimits request_limits_;
@@ -233,6 +237,7 @@ class Registrar {
     std::uint16_t smallest_mtu_ = 0;
     bool draining_ = false;
     bool unsettled_ = false;
+    std::uint16_t ack_flags_ = 0;
     std::uint64_t started_ms_ = 0;
     std::uint64_t token_seed_ = routing::KeyHash::random_key().words[0];
     routing::RouterCondition condition_ = routing::RouterCondition::well;

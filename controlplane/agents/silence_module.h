@@ -9,7 +9,7 @@
 #include <map>
 #include <vector>
 
-#include "controlplane/agents/capabilities.h"
+#include "controlplane/agents/agents_module.h"
 #include "controlplane/agents/outage_notices.h"
 #include "controlplane/core/frame_io.h"
 #include "controlplane/core/module.h"
@@ -31,7 +31,7 @@ class SilenceModule final : public Module {
         const Rates& rates;
         NeighboursModule& neighbours;
         FibMaintenance& maintenance;
-        Capabilities& capabilities;
+        AgentsModule& agents;
     };
 
     static constexpr std::array kPhases{Phase::timers};

@@ -207,7 +207,8 @@ void StatsModule::continue_overlap_search() {
         if (next_offer_ > offers.limit()) {
             overlapping_providers_ = overlap_search_->providers();
             overlap_search_.reset();
-        } else if (const auto& offer = offers.at(next_offer_); offer.holders != 0) {
+        } else if (const auto& offer = offers.at(next_offer_);
+                   offer.holders != 0 && !offer.is_subscription) {
             const auto* const set = parts_.agents.capabilities().index().providers_of(next_offer_);
             if (set != nullptr && set->local().size() != 0) {
                 work += overlap_search_->add({offer.kind, offer.text}, set->local().size());

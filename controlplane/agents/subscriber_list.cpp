@@ -5,6 +5,7 @@
 #include <array>
 #include <vector>
 
+#include "routing/capability/tenant_parts.h"
 #include "routing/frame/message.h"
 
 namespace posthaste::controlplane {
@@ -12,8 +13,11 @@ namespace posthaste::controlplane {
 namespace {
 
 constexpr std::size_t kSubscriberBytes = 16 + 1 + 1;
+// For one entry, and the id at which the next page starts.
+constexpr std::size_t kSubscriberRoom = 2 + kSubscriberBytes + 2 + 16, kProviderRoom = 58 + 2 + 16;
 constexpr std::size_t kSubscribersVisitedMax = 2'048;  // per reply, including omitted ones
 constexpr std::uint64_t kSubscriberAgeUnitMs = 100;
+constexpr std::uint8_t kOwnName = 1, kForeignName = 2;  // values of kTlvRejection
 
 // Merges the runs of provider sets. A run has providers of one rank, and is sorted by id.
 class ProvidersById {
@@ -73,6 +77,46 @@ class ProvidersById {
     std::vector<routing::ProviderList> runs_;  // a heap
 };
 
+bool is_live_other(const routing::Provider& provider, const Query& query) {
+    return provider.state != routing::AgentState::stopped && provider.agent != query.asker;
+}
+
+// Whether the asker subscribes, although its own tenant does not accept it.
+bool is_hidden_from_itself(const routing::ProviderSet& set,
+                           const Query& query,
+                           const Directory& directory) {
+    bool found = false;
+    for_each_part(set, [&](const routing::TenantPart& part) {
+        const routing::ProviderList local = part.set->local();
+        found |= !local.empty() && local[0].agent == query.asker &&
+                 directory.hides(local[0], query.tenant);
+    });
+    return found;
+}
+
+// Adds the providers that the asker may see. Returns whether a live one rejects the asker.
+bool add_visible(const routing::ProviderSet& set,
+                 const Query& query,
+                 const Directory& directory,
+                 const routing::AgentId& after,
+                 ProvidersById& providers) {
+    std::size_t hidden_live = set.totals().in_ring;
+    std::size_t hidden = set.totals().count;
+    const std::vector<const routing::ProviderSet*> parts = visible_parts(set, query, directory);
+    for (const routing::ProviderSet* const part : parts) {
+        hidden_live -= part->totals().in_ring;
+        hidden -= part->totals().count;
+    }
+    if (hidden == 0) {
+        providers.add(set, after);
+        return false;
+    }
+    for (const routing::ProviderSet* const part : parts) {
+        providers.add(*part, after);
+    }
+    return hidden_live > 1 || (hidden_live == 1 && !is_hidden_from_itself(set, query, directory));
+}
+
 // A silent subscriber has the state "draining" in the index. Its load is updated separately, so
 // only `status` can tell that it really drains.
 unsigned subscriber_flags(const routing::Provider& provider,
@@ -93,16 +137,6 @@ unsigned subscriber_flags(const routing::Provider& provider,
         flags |= drains ? subscriber_flag::draining : subscriber_flag::silent;
     }
     return flags;
-}
-
-// An id from `last` on and below `next`. It reveals only the bytes that
-// distinguish them, because both may be hidden from the publisher.
-routing::AgentId id_between(routing::AgentId last, const routing::AgentId& next) {
-    const auto differs = std::ranges::mismatch(last.bytes, next.bytes).in1;
-    if (differs != last.bytes.end()) {
-        std::fill(differs + 1, last.bytes.end(), std::uint8_t{0xff});
-    }
-    return last;
 }
 
 }  // namespace
@@ -127,23 +161,36 @@ std::optional<std::size_t> write_subscribers(
     const std::function<SubscriberStatus(const routing::Provider&)>& status_of,
     std::span<std::uint8_t> room,
     std::uint64_t now_ms) {
-    if (room.size() < kQueryRoom) {
+    const bool for_publisher = query.subscribers_after.has_value();
+    const std::size_t needed = for_publisher ? kSubscriberRoom : kProviderRoom;
+    if (room.size() < std::max(kQueryRoom, needed)) {
         return std::nullopt;
     }
-    routing::AgentId last = query.subscribers_after.value_or(routing::AgentId{});
+    routing::AgentId last =
+        query.subscribers_after.value_or(query.providers_after.value_or(routing::AgentId{}));
     ProvidersById providers;
-    providers.add(set, last);
-    if (const routing::ProviderSet* const by_pattern = directory.pattern_listeners(query.name)) {
-        providers.add(*by_pattern, last);
+    const routing::Listeners listed =
+        for_publisher ? directory.listeners(query.name, now_ms) : routing::Listeners{&set};
+    bool is_rejected = false;
+    for (const routing::ProviderSet* const each : listed.sets()) {
+        if (each != nullptr) {
+            is_rejected |= add_visible(*each, query, directory, last, providers);
+        }
     }
-    constexpr std::size_t kNeeded = 2 * routing::kTlvHeadBytes + kSubscriberBytes + sizeof last;
+    bool is_accepted = false;
     routing::TlvWriter tlvs(room);
     for (std::size_t visited = 0; !providers.empty() && visited < kSubscribersVisitedMax &&
-                                  tlvs.size() + kNeeded <= room.size();
+                                  tlvs.size() + needed <= room.size();
          ++visited) {
         const routing::Provider provider = providers.take();
         last = provider.agent;
-        if (directory.hides(provider, query.tenant)) {
+        is_accepted |= is_live_other(provider, query);
+        if (!for_publisher) {
+            if ((query.flags & query_flag::all_states) != 0 ||
+                (provider.state == routing::AgentState::running &&
+                 !directory.routers().out(provider.router))) {
+                put_provider(provider, directory, tlvs);
+            }
             continue;
         }
         std::array<std::uint8_t, kSubscriberBytes> value{};
@@ -157,9 +204,13 @@ std::optional<std::size_t> write_subscribers(
         tlvs.put(static_cast<routing::Tlv>(kTlvSubscriber), std::span<const std::uint8_t>(value));
     }
     if (!providers.empty()) {
-        last = id_between(last, providers.take().agent);
         tlvs.put(static_cast<routing::Tlv>(kTlvSubscribersAfter),
                  std::span<const std::uint8_t>(last.bytes));
+    }
+    const std::array<std::uint8_t, 1> rejection{query.may_offer ? kOwnName : kForeignName};
+    if (for_publisher && is_rejected && !is_accepted &&
+        tlvs.size() + routing::kTlvHeadBytes + rejection.size() <= room.size()) {
+        tlvs.put(static_cast<routing::Tlv>(kTlvRejection), std::span(rejection));
     }
     return tlvs.size();
 }

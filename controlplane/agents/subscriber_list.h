@@ -16,6 +16,8 @@ namespace posthaste::controlplane {
 
 inline constexpr std::uint8_t kTlvSubscribersAfter = 69;  // an id, in a query and in its reply
 inline constexpr std::uint8_t kTlvSubscriber = 70;
+inline constexpr std::uint8_t kTlvRejection =
+    77;  // all live subscribers of a page reject the asker
 
 namespace subscriber_flag {
 inline constexpr std::uint8_t extended = 1;
@@ -31,8 +33,8 @@ inline constexpr std::uint8_t reports_outages = 64;
                                                  const routing::Rib& rib,
                                                  const ClusterAdmission& cluster);
 
-// Lists the subscribers whose ids are above `query.subscribers_after`. Returns the bytes written,
-// or nullopt if `room` is smaller than kQueryRoom.
+// Lists the subscribers whose ids are above `query.subscribers_after`, or else the providers above
+// `query.providers_after`. Returns the bytes written, or nullopt if `room` is too small.
 [[nodiscard]] std::optional<std::size_t> write_subscribers(
     const Query& query,
     const routing::ProviderSet& set,

@@ -165,8 +165,7 @@ bool Cluster::turn(std::uint64_t now_ms) {
         }
     }
     for (const auto& [name, text] : take_direct(Introductions::kTopic)) {
-        const std::span bytes(reinterpret_cast<const std::uint8_t*>(text.data()), text.size());
-        transport_->introductions.take(bytes.subspan(1), std::nullopt, now_ms);
+        introduce(std::string_view(text).substr(1), now_ms);
     }
     return transport_->turn(now_ms);
 }
@@ -263,6 +262,21 @@ SocketAddress Cluster::address() const noexcept {
 
 SocketAddress Cluster::route_address() const noexcept {
     return transport_->route_address;
+}
+
+Completeness::Join Cluster::join_state(std::uint64_t now_ms) const {
+    return transport_->join_state(now_ms);
+}
+
+std::vector<std::uint8_t> Cluster::introduction_of(const std::string& name,
+                                                   std::uint64_t now_ms) const {
+    return transport_->introductions.of(name, now_ms);
+}
+
+bool Cluster::introduce(std::string_view introduction, std::uint64_t now_ms) {
+    const std::span bytes(reinterpret_cast<const std::uint8_t*>(introduction.data()),
+                          introduction.size());
+    return transport_->introductions.take(bytes, std::nullopt, now_ms);
 }
 
 ClusterTroubles Cluster::troubles(std::uint64_t now_ms) const {

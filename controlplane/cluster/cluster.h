@@ -21,6 +21,7 @@
 
 #include "controlplane/cluster/route_links.h"
 #include "controlplane/cluster/router_member.h"
+#include "controlplane/completeness/completeness.h"
 #include "controlplane/config/config.h"
 #include "gossip/claims/route_plane.h"
 #include "gossip/membership/membership.h"
@@ -54,13 +55,8 @@ struct ClusterCounters {
     std::size_t fabric_links = 0;  // open now
 };
 
-// The text of `not_joined` while a router has met others, but has read none of their claims.
-inline constexpr std::string_view kAwaitsRoutesText =
-    "it knows other routers, but has not received their routes; see their logs";
-
 // Each is a sentence for the operator; empty: there is no such trouble.
 struct ClusterTroubles {
-    std::string not_joined;
     std::string name_conflict;
     std::string keys_unsaved;
     bool no_live_seed = false;
@@ -134,6 +130,11 @@ class Cluster {
     [[nodiscard]] SocketAddress address() const noexcept;
     [[nodiscard]] SocketAddress route_address() const noexcept;
     [[nodiscard]] ClusterCounters counters() const;
+    [[nodiscard]] Completeness::Join join_state(std::uint64_t now_ms) const;
+    // See Introductions. introduce() returns whether the router is a member afterwards.
+    [[nodiscard]] std::vector<std::uint8_t> introduction_of(const std::string& name,
+                                                            std::uint64_t now_ms) const;
+    bool introduce(std::string_view introduction, std::uint64_t now_ms);
     [[nodiscard]] ClusterTroubles troubles(std::uint64_t now_ms) const;
 
   private:

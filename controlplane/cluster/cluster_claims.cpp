@@ -42,8 +42,8 @@ bool is_same(const Winner& one, const Winner& other) {
 
 Json capabilities_of(const gossip::claims::ClaimStore& store, const Winner& claim) {
     Json texts = Json::array();
-    const auto offers = gossip::claims::offers_of(store.sets().text(claim.set));
-    if (offers) {
+    if (auto offers = gossip::claims::offers_of(store.sets().text(claim.set))) {
+        routing::mark_subscriptions(*offers, claim.body.subscribes);
         for (const routing::Offer& offer : *offers) {
             texts.push_back(routing::to_text(offer));
         }

@@ -47,8 +47,8 @@ constexpr FindingKind kCapabilitiesLeftOut{
     "capabilities_left_out",
     Severity::warning,
     Fails::cluster_check,
-    "Capabilities of remote agents exceed providers_max, names_max, patterns_max or "
-    "capabilities_max.",
+    "Capabilities of remote agents exceed providers_max, names_max, patterns_max, "
+    "capabilities_max or database_mb.",
     "The alert names the key. Raise it to [enlarge the "
     "table](../operating.md#enlarge-the-tables)."};
 constexpr FindingKind kRoutesLeftOut{
@@ -129,6 +129,12 @@ void judge_coverage(const Json& cluster, HealthFindings& found) {
                       " agents of other routers are not reachable by their capabilities, because "
                       "they have used their quota of " +
                       left_out->at("key").get<std::string>() + "; raise that key");
+    }
+    if (cluster.contains("without_patterns")) {
+        found.add(kCapabilitiesLeftOut,
+                  cluster.at("without_patterns").dump() +
+                      " patterns match nothing, because they could not be compiled; raise "
+                      "[capabilities] database_mb");
     }
     if (cluster.contains("without_routes")) {
         found.add(kRoutesLeftOut,

@@ -100,6 +100,7 @@ std::vector<routing::Offer> newest_offers(const claims::ClaimStore& store, const
     const auto newest = newest_claim(store, agent);
     if (newest && newest->set != claims::CapabilitySets::kNone) {
         claims::read_offers(store.sets().text(newest->set), offers);
+        routing::mark_subscriptions(offers, newest->body.subscribes);
     }
     return offers;
 }

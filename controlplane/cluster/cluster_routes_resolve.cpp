@@ -58,6 +58,24 @@ bool is_newest_masked(std::span<const Winner> found, std::span<const routing::Cl
            ranked[static_cast<std::size_t>(newest - found.begin())].reach == Reach::out;
 }
 
+std::uint64_t key_of_offers(const Winner& claim) {
+    return claim.body.subscribes ? ~claim.body.capabilities : claim.body.capabilities;
+}
+
+// Notes the offers of the agent at live routers as left out.
+void leave_out(const ClusterRoutes::Parts& parts, const AgentId& agent) {
+    const claims::ClaimStore& store = parts.plane.store();
+    std::vector<routing::Offer> all;
+    std::vector<routing::Offer> offers;
+    for (const Winner& claim : store.claims_of(agent)) {
+        if (claim.eligible && claim.router != store.self() && claim.set != CapabilitySets::kNone) {
+            claims::read_offers(store.sets().text(claim.set), offers);
+            all.append_range(offers);
+        }
+    }
+    parts.left_out.put(agent, all, true);
+}
+
 }  // namespace
 
 AgentRoute ClusterRoutes::resolve(const AgentId& agent,
@@ -75,9 +93,8 @@ AgentRoute ClusterRoutes::resolve(const AgentId& agent,
     decision_ = routing::decide(
         ranked_, route == nullptr ? std::nullopt : std::optional(reach_by(routers[route->router])));
     parts_.plane.set_mark(Mark::no_route, agent, false);
-    left_out_.remove(agent);
     counts_.outranked += decision_.source == RouteSource::static_route && !found_.empty() ? 1 : 0;
-    counts_.unreachable += decision_.source == RouteSource::none && !found_.empty() ? 1 : 0;
+    counts_.unreachable += has_no_next_hop() ? 1 : 0;
     const bool was_by_earlier = by_earlier_session_.erase(agent) != 0;
     const bool is_masked = decision_.claim && ranked_[*decision_.claim].reach == Reach::out;
     if (!is_masked && is_newest_masked(found_, ranked_)) {
@@ -86,9 +103,6 @@ AgentRoute ClusterRoutes::resolve(const AgentId& agent,
     AgentRoute target{.source = decision_.source};
     if (!decision_.claim) {
         parts_.plane.set_mark(Mark::no_capabilities, agent, false);
-        if (decision_.source == RouteSource::none && !found_.empty()) {
-            left_out_.add(agent);  // its router has no next hop
-        }
         return target;
     }
     const Winner& claim = found_[*decision_.claim];
@@ -98,9 +112,6 @@ AgentRoute ClusterRoutes::resolve(const AgentId& agent,
     target.tenant = claim.body.tenant;
     // A new agent at a live member gets its route, so that errors call it unreachable, not unknown.
     target.masked = is_masked && !(claim.eligible && parts_.fib.has_room());
-    if (target.masked && claim.eligible && parts_.fib.find(agent) == nullptr) {
-        left_out_.add(agent);
-    }
     target.left = is_masked && !claim.body.multi && !was_by_earlier &&
                   has_left(parts_.fib.find(agent), target.router, found_, routers_at_);
     // A new route begins without load.
@@ -192,15 +203,14 @@ routing::OfferList ClusterRoutes::offers_of(const AgentId& agent, std::size_t be
     bool full = false;
     routing::OfferList offers;
     if (claim.set != CapabilitySets::kNone) {
-        const std::uint64_t key = parts_.plane.store().sets().hash(claim.set);
+        const std::uint64_t key = key_of_offers(claim);
         auto held = parts_.rib.claimed_offers(
-            key, texts_of(claim.set), before, *slot_of(claim.router), claim.body.tenant);
+            key, texts_of(claim), before, *slot_of(claim.router), claim.body.tenant);
         if (held) {
             offers = std::move(*held);
         } else if (claim.eligible) {  // a router that returns has all its agents resolved again
             full = true;
-            left_out_.add(agent);
-            left_out_.report(held.error(), router_name(claim.router), now_ms_);
+            parts_.left_out.report(held.error(), router_name(claim.router), now_ms_);
         }
     }
     const bool changed = parts_.plane.set_mark(Mark::no_capabilities, agent, full);
@@ -208,18 +218,28 @@ routing::OfferList ClusterRoutes::offers_of(const AgentId& agent, std::size_t be
     return offers;
 }
 
-const std::vector<routing::Offer>& ClusterRoutes::texts_of(std::uint32_t set) {
-    const CapabilitySets& sets = parts_.plane.store().sets();
-    if (std::exchange(texts_hash_, sets.hash(set)) != sets.hash(set)) {
-        claims::read_offers(sets.text(set), texts_);
+const std::vector<routing::Offer>& ClusterRoutes::texts_of(const Winner& claim) {
+    if (std::exchange(texts_hash_, key_of_offers(claim)) != key_of_offers(claim)) {
+        claims::read_offers(parts_.plane.store().sets().text(claim.set), texts_);
+        routing::mark_subscriptions(texts_, claim.body.subscribes);
     }
     return texts_;
+}
+
+// Compares what was installed with what was accepted, whichever step has dropped the difference.
+void ClusterRoutes::note_written(const AgentId& agent, std::size_t offers) {
+    const bool by_claim = decision_.claim && decision_.source != RouteSource::static_route;
+    const bool has_set = by_claim && found_[*decision_.claim].set != CapabilitySets::kNone;
+    parts_.left_out.remove(agent);
+    if (has_set ? offers < texts_of(found_[*decision_.claim]).size() : has_no_next_hop()) {
+        leave_out(parts_, agent);
+    }
 }
 
 void ClusterRoutes::must_wait(const AgentId& agent) {
     // The agent of a router that is out is resolved again when that returns.
     const bool is_live = parts_.plane.store().best(agent).has_value();
-    left_out_.add(agent);
+    leave_out(parts_, agent);
     if (is_live && !std::exchange(table_was_full_, true)) {
         log_warning("routes of other routers are pending: the route table is full");
     }

@@ -32,26 +32,26 @@ void GoneRouters::follow(const RouterMember& router, std::uint64_t now_ms) {
     }
 }
 
-std::optional<GoneRouters::Dropped> GoneRouters::make_room(std::uint64_t now_ms) {
+std::optional<gossip::claims::RouterId> GoneRouters::make_room(std::uint64_t now_ms) {
     if (out_.empty() || !is_room_short()) {
         return std::nullopt;
     }
     const gossip::claims::ClaimStore& store = parts_.plane.store();
-    std::optional<Dropped> oldest;
+    std::optional<gossip::claims::RouterId> oldest;
     for (const auto& [router, out] : out_) {
         const bool gives_way =
             (out.has_left || now_ms >= out.since_ms + parts_.config.agents.owner_hold_ms) &&
             !store.is_eligible(router) && parts_.plane.session_of(router) == nullptr;
-        if (gives_way && (!oldest || out.since_ms < oldest->out_since_ms)) {
-            oldest = {router, out.since_ms};
+        if (gives_way && (!oldest || out.since_ms < out_.at(*oldest).since_ms)) {
+            oldest = router;
         }
     }
     if (!oldest || store.is_reporting() ||
         parts_.plane.untaken_changes() + parts_.routes.counts().pending > kUnwrittenMax) {
         return std::nullopt;
     }
-    parts_.plane.drop_claims(oldest->router);
-    out_.erase(oldest->router);
+    parts_.plane.drop_claims(*oldest);
+    out_.erase(*oldest);
     return oldest;
 }
 

@@ -27,17 +27,12 @@ class GoneRouters {
         const Config& config;
     };
 
-    struct Dropped {
-        gossip::claims::RouterId router{};
-        std::uint64_t out_since_ms = 0;
-    };
-
     explicit GoneRouters(const Parts& parts) : parts_(parts) {}
 
     void follow(const RouterMember& router, std::uint64_t now_ms);
     // If a table is filling up, drops the claims of the router that has been out longest, among
     // those that have left or have been out for owner_hold_ms.
-    [[nodiscard]] std::optional<Dropped> make_room(std::uint64_t now_ms);
+    [[nodiscard]] std::optional<gossip::claims::RouterId> make_room(std::uint64_t now_ms);
 
   private:
     struct Out {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Introductions: makes routers known to each other that can meet only on the fabric, because one of
-// them started during a management network outage. Control thread only.
+// Introductions: tells routers of the members that had failed before they started, which gossip
+// does not. Those may be behind a partition, or reachable only on the fabric. Control thread only.
 //
 // The receiver lists the introduced router as a failed member, and so begins to test its paths.
 #pragma once
@@ -36,11 +36,12 @@ class Introductions {
     [[nodiscard]] std::vector<std::uint8_t> of_next_connected(gossip::claims::RouterId& last,
                                                               std::uint64_t now_ms) const;
     // The caller must have authenticated the sender. `linked` is the sender if the introduction
-    // came over an open link, which proves that it is from that router's current process.
-    void take(std::span<const std::uint8_t> introduction,
+    // came over an open link, which proves that it is from that router's current process. False: it
+    // is of no router of this cluster.
+    bool take(std::span<const std::uint8_t> introduction,
               std::optional<gossip::claims::RouterId> linked,
               std::uint64_t now_ms);
-    // Introduces routers that respond only on the fabric to the connected ones, round robin.
+    // Introduces failed routers to the connected ones, round robin.
     void spread(std::uint64_t now_ms);
 
   private:

@@ -1,59 +1,78 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// PartitionWatch: detects that publishers at another router may have been given lists without this
-// router's subscribers, and tells other routers the same of theirs. Control thread only.
+// PartitionWatch: detects that publishers at another router may have missed this router's
+// subscribers, and has them notified (routing/pubsub-protocol.md). Control thread only.
 //
-// A router that was considered dead may have served publishers meanwhile, also if it has restarted
-// since. A router that the others did not miss reports that itself, when it meets them.
+// An outage of a peer lasts while it does not confirm this router's claims by its echo replies. A
+// peer that this router did not miss reports its lists itself, when the two meet.
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
-#include <span>
+#include <utility>
 
-#include "controlplane/cluster/router_member.h"
-#include "gossip/claims/route_plane.h"
+#include "controlplane/agents/outage_notices.h"
+#include "controlplane/cluster/cluster.h"
+#include "controlplane/cluster/peer_history.h"
+#include "controlplane/completeness/completeness.h"
+#include "controlplane/core/control_clock.h"
+#include "controlplane/store/store_module.h"
 
 namespace posthaste::controlplane {
 
 class PartitionWatch {
   public:
-    PartitionWatch(gossip::claims::RoutePlane& plane, std::uint64_t now_ms)
-        : plane_(plane), started_ms_(now_ms) {}
+    struct Parts {
+        const Config& config;
+        const ControlClock& clock;
+        Cluster& cluster;
+        Completeness& completeness;
+        StoreModule& store;
+        OutageNotices& notices;
+    };
+
+    // Takes over the PeerHistory of the previous run.
+    explicit PartitionWatch(const Parts& parts);
 
     void follow(const RouterMember& router, std::uint64_t now_ms);
     void note_session(gossip::claims::RouterId router, std::uint64_t now_ms);
-    // A publisher has got a list, although the claims of `overdue` are missing.
-    void note_list(std::span<const gossip::claims::RouterId> overdue, std::uint64_t now_ms);
-    // Takes the reports that peers have sent since the last call.
-    void take_reports(std::uint64_t now_ms);
-    // Call it every second, with the routers in the order of their ids. True: a partition has
-    // ended.
-    [[nodiscard]] bool update(std::span<const RouterMember> routers, std::uint64_t now_ms);
+    // The agent may have made new offers.
+    void note_offers(const routing::AgentId& agent, std::uint64_t now_ms);
+    void update(std::uint64_t now_ms);
+
+    [[nodiscard]] bool has_outage() const noexcept { return has_outage_; }
 
   private:
-    // A router that may have given lists without our subscribers.
-    struct Lost {
-        std::uint64_t since_ms = 0;
-        bool has_failed = false;  // false: a peer has only reported it
-        unsigned seconds_back = 0;
-    };
-
     struct Peer {
-        std::uint64_t session_ms = 0;                   // the start of its last session
+        PeerHistory::Peer kept{};
+        std::uint64_t replied_ms = 0;    // 0: never, so it has no outage unless it fails
+        std::uint64_t confirmed_ms = 0;  // it has the subscriptions that were made by then
+        std::uint64_t session_ms = 0;    // the start of its last session, or its last report
         std::optional<std::uint64_t> out_since_ms = 0;  // nullopt: it has had a session since
+        bool misses_all = false;                        // in its outage, not only new subscribers
+        bool has_left = false;
     };
 
-    void report_lists(gossip::claims::RouterId router, std::uint64_t now_ms);
-    void tell_newcomers(gossip::claims::RouterId returned, const Lost& lost);
+    void take_reports(std::uint64_t now_ms);
+    void settle_history(std::uint64_t now_ms);
+    // True: the peer is in an outage.
+    [[nodiscard]] bool watch(gossip::claims::RouterId router, Peer& peer, std::uint64_t now_ms);
+    void end_outage(Peer& peer, std::uint64_t now_ms);
+    void keep_history(PeerHistory history);
 
-    gossip::claims::RoutePlane& plane_;
-    std::uint64_t started_ms_;
-    std::map<gossip::claims::RouterId, Lost> lost_;
-    std::map<gossip::claims::RouterId, Peer> peers_;                // those that have had a session
-    std::optional<std::uint64_t> ended_ms_;                         // the last end of a partition
-    std::map<gossip::claims::RouterId, std::uint64_t> unreported_;  // since when, of overdue ones
-    std::optional<std::uint64_t> listed_ms_;                        // the last list
+    Parts parts_;
+    std::optional<PeerHistory> previous_;  // nullopt: the previous run has left none
+    std::optional<std::uint64_t> started_ms_;
+    std::map<gossip::claims::RouterId, Peer> peers_;
+    // Registrations that some peer may not have, oldest first. It has all since `offers_from_ms_`.
+    std::deque<std::pair<std::uint64_t, routing::AgentId>> offers_;
+    std::uint64_t offers_from_ms_ = 1;
+    std::uint64_t notified_ms_ = 0;      // when all subscribers last got a notice
+    std::uint64_t new_notified_ms_ = 0;  // and some new ones
+    bool has_kept_list_ = false;         // the history says that this router has given a list
+    bool has_outage_ = false;
+    bool has_changed_ = true;  // the history
 };
 
 }  // namespace posthaste::controlplane

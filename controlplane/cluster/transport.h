@@ -14,7 +14,6 @@
 #include "controlplane/cluster/datagrams.h"
 #include "controlplane/cluster/fabric_links.h"
 #include "controlplane/cluster/gossip_hearing.h"
-#include "controlplane/cluster/join_watch.h"
 #include "controlplane/cluster/keyring_writer.h"
 #include "controlplane/cluster/member_streams.h"
 #include "controlplane/cluster/seed_names.h"
@@ -54,6 +53,7 @@ class Cluster::Transport {
     // Passes a router's membership to the route plane and its connection.
     void update_session(const RouterMember& changed, std::uint64_t now_ms);
     [[nodiscard]] ClusterCounters counters() const;
+    [[nodiscard]] Completeness::Join join_state(std::uint64_t now_ms) const;
     [[nodiscard]] ClusterTroubles troubles(std::uint64_t now_ms) const;
 
     [[nodiscard]] std::uint64_t claims_ms(std::uint64_t now_ms) noexcept {
@@ -88,7 +88,6 @@ class Cluster::Transport {
     [[nodiscard]] bool serve_one(Readiness what, const TurnBudget& budget, std::uint64_t now_ms);
     void merge_seeds();
     [[nodiscard]] bool is_own(const SocketAddress& seed) const;
-    [[nodiscard]] std::string obstacle_to_join(std::uint64_t now_ms) const;
     [[nodiscard]] bool is_seed() const;
     void follow_seed_names(std::uint64_t now_ms);
     void watch_seeds(std::uint64_t now_ms);
@@ -102,7 +101,8 @@ class Cluster::Transport {
     SeedNames seed_names_{SeedNames::Options{}};
     ClusterAlarm alarm_;
     GossipHearing hearing_;
-    JoinWatch join_;
+    std::string refusal_;  // of a seed: its address and the cause
+    std::uint64_t refused_ms_ = 0;
     SeedWatch seed_watch_;
     bool lists_own_address_ = false;  // among the seeds that are addresses
     std::deque<gossip::membership::MemberEvent> unnoted_;

@@ -3,6 +3,7 @@
 // tenant is closed until it names others.
 #pragma once
 
+#include <algorithm>
 #include <string_view>
 
 #include "controlplane/config/config.h"
@@ -19,6 +20,13 @@ inline constexpr std::string_view kDefaultSecretFile = "/var/lib/posthaste/defau
 
 // Whether only this host can send to the port. A DPDK port also receives frames for 127.0.0.1.
 [[nodiscard]] bool is_on_loopback(const PortConfig& port);
+
+[[nodiscard]] inline bool has_agents_without_tenant(const Config& config) {
+    return !config.static_agents.empty() || !config.routes.empty() ||
+           std::ranges::any_of(config.ports, [](const PortConfig& port) {
+               return port.role == dataplane::Role::edge && port.identity != IdentityMode::token;
+           });
+}
 
 // Sets identity, source_check, accept_from and exclusive where the file does not, and reports each
 // port or cluster that would be open to other hosts without the file saying so.

@@ -89,13 +89,6 @@ std::string tenant_row(const TenantConfig& tenant) {
     return row("tenant " + tenant.name, text, settings + (tenant.enforce ? "" : "; enforce = no"));
 }
 
-bool has_agents_without_tenant(const Config& config) {
-    return !config.static_agents.empty() || !config.routes.empty() ||
-           std::ranges::any_of(config.ports, [](const PortConfig& port) {
-               return port.role == dataplane::Role::edge && port.identity != IdentityMode::token;
-           });
-}
-
 }  // namespace
 
 std::string access_summary(const Config& config) {

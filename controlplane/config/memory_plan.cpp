@@ -6,6 +6,7 @@
 #include <format>
 #include <sstream>
 
+#include "controlplane/config/access_defaults.h"
 #include "controlplane/config/config.h"
 #include "controlplane/config/port_cards.h"
 #include "controlplane/config/port_devices.h"
@@ -190,7 +191,8 @@ void add_tables(const Config& config, MemoryPlan& plan) {
          .names = fib_capacity(config) - config.agents.agents_max,
          .table = config.lookup.table,
          .cache_lines = plan.cache_lines,
-         .tenants = static_cast<std::uint32_t>(config.tenants.size() + 1)});
+         .tenants = static_cast<std::uint32_t>(config.tenants.size() +
+                                               (has_agents_without_tenant(config) ? 1 : 0))});
     plan.fib = estimate.fib_bytes();
     plan.rekey = estimate.rekey;
     plan.route_caches = estimate.caches;

@@ -36,9 +36,13 @@ enum class Fails : std::uint8_t {
 struct FindingKind {
     std::string_view code;  // never changes: programs and alert rules read it
     Severity severity = Severity::warning;
-    Fails fails = Fails::check_only;
-    std::string_view cause{};  // for the reference
-    std::string_view fix{};    // for the reference: Markdown, with links from tools/docs/reference
+    Fails fails = Fails::check_only;  // the minimum; see fails_cluster_check()
+    std::string_view cause{};         // for the reference
+    std::string_view fix{};  // for the reference: Markdown, with links from tools/docs/reference
+
+    [[nodiscard]] constexpr bool fails_cluster_check() const noexcept {
+        return severity == Severity::critical || fails >= Fails::cluster_check;
+    }
 };
 
 struct Finding {

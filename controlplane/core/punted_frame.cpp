@@ -81,19 +81,6 @@ bool shorten_lifetime(rte_mbuf* frame,
     return true;
 }
 
-std::string_view capability_name_in(std::span<const std::uint8_t> frame,
-                                    const routing::FrameView& view) {
-    const auto header = frame.subspan(view.message, view.header_bytes);
-    routing::TlvReader tlvs(header.subspan(routing::kHeaderBytesMin));
-    while (tlvs.next()) {
-        if (tlvs.type() == static_cast<std::uint8_t>(routing::Tlv::capability_name)) {
-            const auto name = tlvs.value();
-            return {reinterpret_cast<const char*>(name.data()), name.size()};
-        }
-    }
-    return {};
-}
-
 void keep_first_segment(rte_mbuf* frame, std::size_t bytes) {
     if (frame->next != nullptr) {
         rte_pktmbuf_free(frame->next);

@@ -32,9 +32,6 @@ void note_worker(rte_mbuf* frame, unsigned worker);
 [[nodiscard]] routing::WireHeader* header_of(rte_mbuf* frame,
                                              const routing::PortRules& rules,
                                              routing::FrameView& view);
-// The capability name in the header; empty if there is none. `frame` is the first segment.
-[[nodiscard]] std::string_view capability_name_in(std::span<const std::uint8_t> frame,
-                                                  const routing::FrameView& view);
 
 // Subtracts the waiting time from the frame's lifetime and updates the UDP checksum. False: the
 // lifetime has ended.

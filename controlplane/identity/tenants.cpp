@@ -28,6 +28,11 @@ bool rule_allows(std::string_view rule, const routing::Offer& offer) {
                                : offer.text == rule;
 }
 
+bool rules_allow(const TenantConfig& tenant, const routing::Offer& offer) {
+    const auto allows = [&offer](const std::string& rule) { return rule_allows(rule, offer); };
+    return tenant.capabilities.empty() || std::ranges::any_of(tenant.capabilities, allows);
+}
+
 // A tenant that lists key ids admits only those keys.
 bool lists_key_ids(const TenantConfig& tenant) {
     return std::ranges::any_of(tenant.ids, covers_key_ids);
@@ -117,8 +122,7 @@ Tenants::Checked Tenants::check_rules(const Tenant& tenant,
         return may_not_use(RefusalCause::tenant_id, "this id" + id_advice(config));
     }
     for (const routing::Offer& offer : wanted.offers) {
-        const auto allows = [&offer](const std::string& rule) { return rule_allows(rule, offer); };
-        if (!config.capabilities.empty() && std::ranges::none_of(config.capabilities, allows)) {
+        if (!rules_allow(config, offer)) {
             return may_not_use(RefusalCause::tenant_capability, "capability " + offer.text);
         }
     }
@@ -133,6 +137,12 @@ Tenants::Checked Tenants::check_rules(const Tenant& tenant,
         }
     }
     return {};
+}
+
+bool Tenants::may_offer(std::uint64_t tenant, const routing::Offer& offer) const {
+    const Tenant* const known = of_number(tenant);
+    return (known == nullptr || rules_allow(known->config, offer)) &&
+           exclusive_.against(offer.kind, offer.text, tenant) == nullptr;
 }
 
 Tenants::Checked Tenants::check_exclusive(const routing::Registration& wanted) const {

@@ -61,6 +61,9 @@ class Tenants {
                                                                const PortConfig& port,
                                                                const routing::Rib& rib);
 
+    // Whether `capabilities` and `exclusive` allow the offer. Tenant 0 has no rules of its own.
+    [[nodiscard]] bool may_offer(std::uint64_t tenant, const routing::Offer& offer) const;
+
     // Whether the agent offers nothing that is exclusive to another tenant. Call it after admit().
     [[nodiscard]] std::expected<void, routing::RibError> check_exclusive(
         const routing::Registration& wanted) const;

@@ -205,10 +205,11 @@ std::optional<PeerMessage> report_of(Json& object) {
         if (!row.is_object()) {
             return std::nullopt;
         }
+        const bool is_critical = row["critical"] == true;
         report.findings->push_back({.code = text_at(row, "code"),
                                     .text = text_at(row, "text"),
-                                    .is_critical = row["critical"] == true,
-                                    .fails_cluster_check = row["fails"] == true});
+                                    .is_critical = is_critical,
+                                    .fails_cluster_check = is_critical || row["fails"] == true});
     }
     for (Json& row : object["advice"]) {
         if (!row.is_object()) {

@@ -29,7 +29,8 @@ void Revocations::start(bool has_seeds, std::uint64_t now_ms) {
 }
 
 void Revocations::turn(std::uint64_t now_ms) {
-    if (const auto text = is_restored_ ? std::nullopt : parts_.store.secret_history()) {
+    if (const auto text =
+            is_restored_ ? std::nullopt : parts_.store.note(StoredNote::secret_history)) {
         is_restored_ = true;
         history_.restore(*text, parts_.clock.wall_ahead_ms());
     }
@@ -67,7 +68,8 @@ void Revocations::follow_history() {
     digest_ = digest_of(tenants);
     check_.set_own(digest_.secrets);
     if (is_restored_) {
-        parts_.store.keep_secret_history(history_.to_text(parts_.clock.wall_ahead_ms()));
+        parts_.store.keep_note(StoredNote::secret_history,
+                               history_.to_text(parts_.clock.wall_ahead_ms()));
     }
 }
 

@@ -49,18 +49,31 @@ constexpr std::string_view kSessionsInMemory =
     "CREATE TEMP TABLE session(id BLOB, moves INTEGER, since INTEGER, udp_port INTEGER)";
 constexpr std::string_view kEndMoves = "DROP TABLE IF EXISTS moved; COMMIT";
 
-// The keys and tenants of agents; like `session`, earlier releases ignore it.
-constexpr const char* kOwnerTable =
-    " TABLE owner(id BLOB NOT NULL PRIMARY KEY, fingerprint BLOB NOT NULL,"
-    " tenant INTEGER NOT NULL, udp_port INTEGER NOT NULL) STRICT, WITHOUT ROWID";
-constexpr std::string_view kCountOwners = "SELECT count(*) FROM sqlite_master WHERE name = 'owner'";
+// Like `session`, earlier releases ignore these: the keys and tenants of agents, the ids of the
+// secrets that they have registered with, and the agents whose offers include subscriptions.
+struct AddedTable {
+    std::string_view name;
+    std::string_view columns;  // between the id and the UDP port
+};
 
-// The id of the secret that an agent has registered with; earlier releases ignore it, too.
-constexpr const char* kSecretTable =
-    " TABLE secret(id BLOB NOT NULL PRIMARY KEY, secret INTEGER NOT NULL,"
-    " udp_port INTEGER NOT NULL) STRICT, WITHOUT ROWID";
-constexpr std::string_view kCountSecrets =
-    "SELECT count(*) FROM sqlite_master WHERE name = 'secret'";
+constexpr std::array kAddedTables{
+    AddedTable{"owner", " fingerprint BLOB NOT NULL, tenant INTEGER NOT NULL,"},
+    AddedTable{"secret", " secret INTEGER NOT NULL,"},
+    AddedTable{"subscriber", ""}};
+
+// The statements that add those that the file lacks. `create` is how each begins.
+std::string adding_tables(sqlite3* database, const std::string& create) {
+    std::string sql;
+    for (const auto& [name, columns] : kAddedTables) {
+        const std::string count =
+            "SELECT count(*) FROM sqlite_master WHERE name = '" + std::string(name) + "'";
+        if (ask(database, count) == "0") {
+            sql += create + std::string(name) + "(id BLOB NOT NULL PRIMARY KEY," +
+                   std::string(columns) + " udp_port INTEGER NOT NULL) STRICT, WITHOUT ROWID;";
+        }
+    }
+    return sql;
+}
 
 // Version 1 had no sessions: agents had no epoch and were attached to one router. Its table
 // about other routers was never read.
@@ -99,8 +112,10 @@ enum class Found : std::uint8_t { nothing, version_1, current };
 // Checks that the file belongs to this program, and finds its version.
 std::expected<Found, OpenError> check_owner(const std::string& path, sqlite3* database) {
     const auto application = ask(database, "PRAGMA application_id");
-    const auto tables = ask(database, "SELECT count(*) FROM sqlite_master");
-    const auto schema = ask(database, "PRAGMA user_version");
+    // A later statement that succeeds would clear the error.
+    const auto tables =
+        application ? ask(database, "SELECT count(*) FROM sqlite_master") : std::nullopt;
+    const auto schema = tables ? ask(database, "PRAGMA user_version") : std::nullopt;
     if (!application || !tables || !schema) {
         return std::unexpected(failure(path, database));
     }
@@ -276,9 +291,8 @@ std::expected<Database, OpenError> open_database(const std::string& path,
                                          failure(path, opened).disk});
     }
     const bool lacks_sessions = ask(opened, kCountSessions) == "0";
-    const bool lacks_owners = ask(opened, kCountOwners) == "0";
-    const bool lacks_secrets = ask(opened, kCountSecrets) == "0";
-    if (lacks_sessions || lacks_owners || lacks_secrets) {
+    const std::string additions = adding_tables(opened, "CREATE TABLE ");
+    if (lacks_sessions || !additions.empty()) {
         if (auto sound = check_soundness(path, opened); !sound) {
             return std::unexpected(OpenError{sound.error()});
         }
@@ -286,8 +300,7 @@ std::expected<Database, OpenError> open_database(const std::string& path,
     const bool has_moves = ask(opened, kHasMoves).has_value();
     if ((lacks_sessions && (!run(opened, kAddSessions) || (has_moves && !run(opened, kTakeMoves)) ||
                             !run(opened, kEndMoves))) ||
-        (lacks_owners && !run(opened, std::string("CREATE") + kOwnerTable)) ||
-        (lacks_secrets && !run(opened, std::string("CREATE") + kSecretTable))) {
+        !run(opened, additions)) {
         return std::unexpected(failure(path, opened));
     }
     return database;
@@ -313,10 +326,7 @@ std::expected<Database, OpenError> open_to_read(const std::string& path,
     const bool has_moves = ask(opened, kHasMoves).has_value();
     if (!run(opened, "PRAGMA temp_store = MEMORY") ||
         (*found == Found::version_1 && !run(opened, kViewVersion1)) ||
-        (ask(opened, kCountOwners) == "0" &&
-         !run(opened, std::string("CREATE TEMP") + kOwnerTable)) ||
-        (ask(opened, kCountSecrets) == "0" &&
-         !run(opened, std::string("CREATE TEMP") + kSecretTable)) ||
+        !run(opened, adding_tables(opened, "CREATE TEMP TABLE ")) ||
         (ask(opened, kCountSessions) == "0" &&
          (!run(opened, kSessionsInMemory) || (has_moves && !run(opened, kTakeMoves))))) {
         return std::unexpected(failure(path, opened));

@@ -42,7 +42,7 @@ struct FlatSession {
     std::uint8_t multi;
     std::uint8_t name_bytes;
     std::uint16_t port_bytes;
-    std::uint32_t flags;  // 1: StoredAgent::keyless_extended, 2: is_stranger
+    std::uint32_t flags;  // 1: StoredAgent::keyless_extended, 2: is_stranger, 4: it subscribes
 };
 
 struct FlatOffer {
@@ -211,6 +211,9 @@ void SessionWriter::put(const routing::AgentRecord& session,
     const std::string port = stored_port(ports[held.endpoint.port], held.endpoint);
     const std::string_view name = held.name;
     const std::size_t offers = session.offers.size();
+    const bool subscribes = std::ranges::any_of(session.offers, [this](const auto& offer) {
+        return rib_.names().at(offer.number).is_subscription;
+    });
     begin_record(records_,
                  SessionItem::session,
                  sizeof(FlatSession) + port.size() + name.size() + offers * sizeof(FlatOffer) +
@@ -235,7 +238,7 @@ void SessionWriter::put(const routing::AgentRecord& session,
                     .name_bytes = static_cast<std::uint8_t>(name.size()),
                     .port_bytes = static_cast<std::uint16_t>(port.size()),
                     .flags = (held.is_extended && held.credentials.owner.is_none() ? 1U : 0U) |
-                             (held.is_stranger ? 2U : 0U)});
+                             (held.is_stranger ? 2U : 0U) | (subscribes ? 4U : 0U)});
     records_ += port;
     records_ += name;
     for (const routing::HeldOffer& offer : session.offers) {
@@ -413,6 +416,7 @@ bool SessionReader::read_session(std::string_view content) {
         agent_.offers.push_back(
             {name->second.kind, offer.priority, offer.weight, name->second.text});
     }
+    routing::mark_subscriptions(agent_.offers, (flat.flags & 4U) != 0);
     FlatLive live{};
     live_ = take_flat(content, live) ? std::optional(unflatten(live)) : std::nullopt;
     return true;

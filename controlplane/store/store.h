@@ -65,10 +65,8 @@ class Store {
     // See StoreOptions::keeps_node.
     [[nodiscard]] const std::string& node() const noexcept { return thread_->node(); }
 
-    // The text of the file's StoredSecretHistory. nullopt: the file could not be read yet.
-    [[nodiscard]] std::optional<std::string> secret_history() const {
-        return thread_->secret_history();
-    }
+    // The file's notes at the start. nullopt: the file could not be read yet.
+    [[nodiscard]] std::optional<StoredNotes> notes() const { return thread_->notes(); }
 
     // Whether put() would accept a change.
     [[nodiscard]] bool has_room() const { return thread_->has_room(); }

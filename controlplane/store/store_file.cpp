@@ -65,12 +65,12 @@ constexpr std::size_t kKeylessMarkBytes = 1;
 // agent to register again.
 constexpr std::uint64_t kStrangerMark = 2;
 
-// Of the tables session, owner and secret.
-using SideRows = std::array<const Statement*, 3>;
+// Of the tables session, owner, secret and subscriber.
+using SideRows = std::array<const Statement*, 4>;
 
 // nullopt: the row is invalid. The Rib decides whether the agent may be attached.
 std::optional<StoredAgent> agent_of(const Statement& row, const SideRows& sides) {
-    const auto [session, owner, secret] = sides;
+    const auto [session, owner, secret, subscriber] = sides;
     StoredAgent agent;
     const Bytes id = row.bytes(0);
     const auto ip = ip_of(row.bytes(2));
@@ -100,6 +100,7 @@ std::optional<StoredAgent> agent_of(const Statement& row, const SideRows& sides)
     agent.lease_ms = static_cast<std::uint32_t>(lease_ms);
     agent.name = row.text(7);
     agent.offers = std::move(*offers);
+    routing::mark_subscriptions(agent.offers, subscriber != nullptr);
     agent.epoch = static_cast<std::uint32_t>(epoch);
     agent.multi = multi == 1;
     agent.moves = static_cast<std::uint32_t>(moves);
@@ -162,9 +163,11 @@ struct StoreFile::Handles {
     Statement remove_owner;
     Statement put_secret;
     Statement remove_secret;
+    Statement put_subscriber;
+    Statement remove_subscriber;
     Statement remove_agent;
     Statement agents;
-    std::array<SideTable, 3> sides;  // as SideRows
+    std::array<SideTable, 4> sides;  // as SideRows
     Statement last_counter;
     Statement next_counter;
 };
@@ -229,6 +232,7 @@ std::expected<void, std::string> StoreFile::prepare_reading() {
         Row{&h.sides[0].rows, "SELECT id, udp_port, moves, since FROM session ORDER BY id"},
         Row{&h.sides[1].rows, "SELECT id, udp_port, fingerprint, tenant FROM owner ORDER BY id"},
         Row{&h.sides[2].rows, "SELECT id, udp_port, secret FROM secret ORDER BY id"},
+        Row{&h.sides[3].rows, "SELECT id, udp_port FROM subscriber ORDER BY id"},
         Row{&h.last_counter, "SELECT max(counter) FROM life WHERE cluster = ? AND node = ?"},
     });
 }
@@ -244,6 +248,7 @@ std::expected<void, std::string> StoreFile::prepare_writing() {
     any_sessions_ = ask(h.database.get(), "SELECT EXISTS(SELECT * FROM session)") != "0";
     any_owners_ = ask(h.database.get(), "SELECT EXISTS(SELECT * FROM owner)") != "0";
     any_secrets_ = ask(h.database.get(), "SELECT EXISTS(SELECT * FROM secret)") != "0";
+    any_subscribers_ = ask(h.database.get(), "SELECT EXISTS(SELECT * FROM subscriber)") != "0";
     return prepare(std::array{
         Row{&h.begin, "BEGIN IMMEDIATE"},
         Row{&h.commit, "COMMIT"},
@@ -260,6 +265,10 @@ std::expected<void, std::string> StoreFile::prepare_writing() {
             "INSERT INTO secret VALUES(?1,?2,?3) ON CONFLICT DO UPDATE"
             " SET secret = ?2, udp_port = ?3 WHERE (secret, udp_port) <> (?2, ?3)"},
         Row{&h.remove_secret, "DELETE FROM secret WHERE id = ?"},
+        Row{&h.put_subscriber,
+            "INSERT INTO subscriber VALUES(?1,?2) ON CONFLICT DO UPDATE"
+            " SET udp_port = ?2 WHERE udp_port <> ?2"},
+        Row{&h.remove_subscriber, "DELETE FROM subscriber WHERE id = ?"},
         Row{&h.remove_agent, "DELETE FROM agent WHERE id = ?"},
         Row{&h.next_counter,
             "INSERT INTO life VALUES(?,?,1)"
@@ -382,7 +391,8 @@ bool StoreFile::put(const StoredAgent& agent) {
     row.bind(9, Bytes(offers));
     row.bind(10, std::int64_t{agent.epoch});
     row.bind(11, std::int64_t{agent.multi ? 1 : 0});
-    const bool done = run_once(row) && put_owner(agent) && put_secret(agent);
+    const bool done =
+        run_once(row) && put_owner(agent) && put_secret(agent) && put_subscriber(agent);
     if (!done || (agent.moves == 0 && agent.since == 0)) {
         return done && remove_session(agent.agent);
     }
@@ -422,6 +432,21 @@ bool StoreFile::put_secret(const StoredAgent& agent) {
     return run_once(row);
 }
 
+bool StoreFile::put_subscriber(const StoredAgent& agent) {
+    if (!routing::has_subscription(agent.offers)) {
+        return remove_subscriber(agent.agent);
+    }
+    Statement& row = handles_->put_subscriber;
+    row.bind(1, Bytes(agent.agent.bytes));
+    row.bind(2, std::int64_t{agent.udp_port});
+    any_subscribers_ = true;
+    return run_once(row);
+}
+
+bool StoreFile::remove_subscriber(const AgentId& agent) {
+    return !any_subscribers_ || remove_row(handles_->remove_subscriber, agent);
+}
+
 bool StoreFile::remove_secret(const AgentId& agent) {
     return !any_secrets_ || remove_row(handles_->remove_secret, agent);
 }
@@ -436,33 +461,38 @@ bool StoreFile::remove_owner(const AgentId& agent) {
 
 bool StoreFile::remove(const AgentId& agent) {
     return remove_row(handles_->remove_agent, agent) && remove_session(agent) &&
-           remove_owner(agent) && remove_secret(agent);
+           remove_owner(agent) && remove_secret(agent) && remove_subscriber(agent);
 }
 
-std::string StoreFile::secret_history() {
-    return ask(handles_->database.get(), "SELECT text FROM secret_history").value_or("");
+StoredNotes StoreFile::notes() {
+    StoredNotes notes;
+    std::ranges::transform(StoredNote::kTables, notes.begin(), [this](std::string_view table) {
+        const std::string query = "SELECT text FROM " + std::string(table);
+        return ask(handles_->database.get(), query.c_str()).value_or("");
+    });
+    return notes;
 }
 
-// Only a cluster member with tenants has this table. Earlier releases ignore it.
-bool StoreFile::put(const StoredSecretHistory& history) {
+// Only a cluster member has these tables. Earlier releases ignore them.
+bool StoreFile::put(const StoredNote& note) {
     sqlite3* const database = handles_->database.get();
+    const std::string table(StoredNote::kTables[note.kind]);
+    const std::string creation =
+        "CREATE TABLE IF NOT EXISTS " + table + "(text TEXT NOT NULL) STRICT";
+    const std::string insertion = "INSERT OR REPLACE INTO " + table + "(rowid, text) VALUES(1,?)";
     Statement create;
     Statement row;
-    if (create.prepare(database,
-                       "CREATE TABLE IF NOT EXISTS secret_history(text TEXT NOT NULL) STRICT") !=
-            SQLITE_OK ||
-        !run_once(create) ||
-        row.prepare(database, "INSERT OR REPLACE INTO secret_history(rowid, text) VALUES(1,?)") !=
-            SQLITE_OK) {
+    if (create.prepare(database, creation.c_str()) != SQLITE_OK || !run_once(create) ||
+        row.prepare(database, insertion.c_str()) != SQLITE_OK) {
         return false;
     }
-    row.bind(1, std::string_view(history.text));
+    row.bind(1, std::string_view(note.text));
     return run_once(row);
 }
 
 bool StoreFile::apply(const StoreChange& change) {
-    if (const auto* const history = std::get_if<StoredSecretHistory>(&change)) {
-        return put(*history);
+    if (const auto* const note = std::get_if<StoredNote>(&change)) {
+        return put(*note);
     }
     if (const auto* const agent = std::get_if<StoredAgent>(&change)) {
         return put(*agent);

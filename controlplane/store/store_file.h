@@ -44,8 +44,8 @@ class StoreFile {
 
     // The names under which routers of the cluster have run with this file, the most used first.
     [[nodiscard]] std::vector<std::string> nodes_of(std::string_view cluster);
-    // See StoredSecretHistory. Empty: there is none.
-    [[nodiscard]] std::string secret_history();
+    // An absent note is empty.
+    [[nodiscard]] StoredNotes notes();
     // Whether the router has claimed any of the stored agents in a cluster.
     [[nodiscard]] bool has_claimed_agents();
     // The generation counter of this router's latest run, from this file; 0: there was none.
@@ -90,12 +90,14 @@ class StoreFile {
     void plan_checkpoints();
     [[nodiscard]] bool apply(const StoreChange& change);
     [[nodiscard]] bool put(const StoredAgent& agent);
-    [[nodiscard]] bool put(const StoredSecretHistory& history);
+    [[nodiscard]] bool put(const StoredNote& note);
     [[nodiscard]] bool remove(const routing::AgentId& agent);
     [[nodiscard]] bool put_owner(const StoredAgent& agent);
     [[nodiscard]] bool remove_owner(const routing::AgentId& agent);
     [[nodiscard]] bool put_secret(const StoredAgent& agent);
     [[nodiscard]] bool remove_secret(const routing::AgentId& agent);
+    [[nodiscard]] bool put_subscriber(const StoredAgent& agent);
+    [[nodiscard]] bool remove_subscriber(const routing::AgentId& agent);
     [[nodiscard]] bool remove_session(const routing::AgentId& agent);
 
     std::string path_;
@@ -104,6 +106,7 @@ class StoreFile {
     bool any_sessions_ = true;  // the table of sessions may have rows
     bool any_owners_ = false;
     bool any_secrets_ = false;
+    bool any_subscribers_ = false;
     bool frozen_ = false;
     std::uint64_t unreadable_ = 0;
 };

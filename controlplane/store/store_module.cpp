@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdio>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
@@ -54,8 +55,9 @@ std::string sessions_path(const Config& config) {
     return config.system.run_dir + "/" + config.system.name + ".agents";
 }
 
-std::string secret_history_path(const Config& config) {
-    return config.system.run_dir + "/" + config.system.name + ".secret-ids";
+std::string note_path(const Config& config, std::size_t kind) {
+    return config.system.run_dir + "/" + config.system.name +
+           (kind == StoredNote::secret_history ? ".secret-ids" : ".peers");
 }
 
 constexpr FindingKind kStoreFails{"store_fails",
@@ -166,13 +168,15 @@ void StoreModule::start_without_store(std::uint64_t now_ms) {
         }
         return;
     }
+    has_sessions_ = has_kept_sessions(sessions_path(parts_.config));
     const auto taken =
         take_sessions(sessions_path(parts_.config), parts_.rib, ports_, now_ms, [this, now_ms] {
             parts_.publisher.publish_routes(now_ms);
         });
     if (!taken.has_value()) {
+        has_sessions_ = false;
         log_warning("agents of the previous run must register again: " + taken.error());
-    } else if (*taken > 0) {
+    } else if (has_sessions_) {
         log_notice(std::to_string(*taken) + " agents are still registered from the last run");
     }
 }
@@ -186,6 +190,7 @@ std::expected<void, std::string> StoreModule::start(std::uint64_t now_ms) {
     }
     const auto loaded =
         saved_->load(now_ms, [this, now_ms] { parts_.publisher.publish_routes(now_ms); });
+    has_sessions_ = store_->generation_counter() > 1;
     const SavedAgentsCounts counts = saved_->counts();
     log_notice("store: " + std::to_string(counts.loaded) + " agents loaded");
     if (counts.skipped + store_->unreadable() > 0) {
@@ -230,26 +235,37 @@ void StoreModule::report(Json& snapshot) {
     }
 }
 
-std::optional<std::string> StoreModule::secret_history() {
+std::optional<std::string> StoreModule::note(StoredNote::Kind kind) {
     if (store_ == nullptr) {
-        std::ifstream file(secret_history_path(parts_.config));
-        return secret_history_.assign(std::istreambuf_iterator<char>(file), {});
+        std::ifstream file(note_path(parts_.config, kind));
+        std::string text(std::istreambuf_iterator<char>(file), {});
+        if (kind == StoredNote::peer_history) {  // after a crash, it would be out of date
+            static_cast<void>(std::remove(note_path(parts_.config, kind).c_str()));
+        } else {
+            notes_[kind] = text;
+        }
+        return text;
     }
-    return store_->secret_history().transform(
-        [this](const std::string& text) { return secret_history_ = text; });
+    return store_->notes().transform(
+        [&](const StoredNotes& stored) { return notes_[kind] = stored[kind]; });
 }
 
-void StoreModule::keep_secret_history(std::string text) {
-    is_history_unsaved_ = is_history_unsaved_ || text != secret_history_;
-    secret_history_ = std::move(text);
+void StoreModule::keep_note(StoredNote::Kind kind, std::string text) {
+    if (std::exchange(notes_[kind], text) != text) {
+        unsaved_notes_.insert(kind);
+    }
 }
 
 void StoreModule::save() {
-    if (parts_.config.store.path.empty() && std::exchange(is_history_unsaved_, false)) {
-        if (const auto kept = replace_file(secret_history_path(parts_.config), secret_history_);
-            !kept) {
-            log_warning("the next run will not know the removed secrets: cannot write " +
-                        kept.error().path + ": " + std::strerror(kept.error().error));
+    if (parts_.config.store.path.empty()) {
+        for (const StoredNote::Kind kind : std::exchange(unsaved_notes_, {})) {
+            if (const auto kept = replace_file(note_path(parts_.config, kind), notes_[kind]);
+                !kept) {
+                log_warning(
+                    "the next run will not know the removed secrets or the lost routers: cannot "
+                    "write " +
+                    kept.error().path + ": " + std::strerror(kept.error().error));
+            }
         }
     }
     if (!parts_.config.store.path.empty() || handed_over_) {
@@ -341,9 +357,9 @@ bool StoreModule::serve_store(std::uint64_t now_ms) {
         take_changes();
         return false;
     }
-    if (is_history_unsaved_ && store_->put(StoredSecretHistory{secret_history_}) != 0) {
-        is_history_unsaved_ = false;
-    }
+    std::erase_if(unsaved_notes_, [this](StoredNote::Kind kind) {
+        return store_->put(StoredNote{kind, notes_[kind]}) != 0;
+    });
     saved_->load_late(now_ms);
     saved_->write_deferred(now_ms);
     const bool more = saved_->turn();

@@ -7,6 +7,7 @@
 #include <expected>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -79,6 +80,9 @@ class StoreModule final : public Module {
 
     // Whether the agents are those of a process that has just served them.
     [[nodiscard]] bool has_adopted() const noexcept { return has_adopted_; }
+
+    // Whether this run began with the sessions of the previous one, even if there were none.
+    [[nodiscard]] bool has_sessions() const noexcept { return has_adopted_ || has_sessions_; }
 
     // By port.
     [[nodiscard]] std::span<const SavedPort> ports() const noexcept { return ports_; }
@@ -165,10 +169,10 @@ class StoreModule final : public Module {
     // Returns the answer after the store has written the agent's current state.
     [[nodiscard]] Reply answer_when_stored(const routing::AgentId& agent, Json answer);
 
-    // The StoredSecretHistory of the last run; without a [store], that of save(). nullopt: the
-    // store could not be read yet. Call it at the start, and again only after nullopt.
-    [[nodiscard]] std::optional<std::string> secret_history();
-    void keep_secret_history(std::string text);
+    // A note of the last run; without a [store], that of save(). nullopt: the store could not be
+    // read yet. Call it at the start, and again only after nullopt.
+    [[nodiscard]] std::optional<std::string> note(StoredNote::Kind kind);
+    void keep_note(StoredNote::Kind kind, std::string text);
 
     // Begins a copy of the file. Null: there is no store.
     [[nodiscard]] std::expected<std::shared_ptr<StoreCopy>, OperationError> begin_copy();
@@ -191,8 +195,9 @@ class StoreModule final : public Module {
     std::vector<SavedPort> ports_;
     SavedAgents::Observer observer_ = [](const routing::AgentId&) {};
     std::optional<Adoption> adoption_;  // until the start
-    std::string secret_history_;
-    bool is_history_unsaved_ = false;
+    StoredNotes notes_;
+    std::set<StoredNote::Kind> unsaved_notes_;
+    bool has_sessions_ = false;
     bool has_adopted_ = false;
     bool handed_over_ = false;
     bool hangs_ = false;

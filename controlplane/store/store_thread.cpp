@@ -181,9 +181,9 @@ std::string StoreThread::failure() const {
     return failure_.empty() && hangs() ? silence() : failure_;
 }
 
-std::optional<std::string> StoreThread::secret_history() const {
+std::optional<StoredNotes> StoreThread::notes() const {
     const Lock lock(mutex_);
-    return secret_history_;
+    return notes_;
 }
 
 std::string StoreThread::silence() const {
@@ -270,10 +270,10 @@ void StoreThread::open(Lock& lock) {
             access_ = Access::none;
         }
     }
-    auto history = file_ == nullptr ? std::nullopt : std::optional(file_->secret_history());
+    auto notes = file_ == nullptr ? std::nullopt : std::optional(file_->notes());
     lock.lock();
-    if (history) {
-        secret_history_ = std::move(history);
+    if (notes) {
+        notes_ = std::move(notes);
     }
     if (!error.text.empty()) {
         note(error.text);

@@ -67,7 +67,7 @@ class StoreThread : public std::enable_shared_from_this<StoreThread> {
     [[nodiscard]] bool has_room() const;
     [[nodiscard]] std::uint64_t put(StoreChange change);
     [[nodiscard]] std::string failure() const;
-    [[nodiscard]] std::optional<std::string> secret_history() const;
+    [[nodiscard]] std::optional<StoredNotes> notes() const;
     // Begins a copy of the file. Null: another one is still in use.
     [[nodiscard]] std::shared_ptr<StoreCopy> begin_copy();
 
@@ -131,7 +131,7 @@ class StoreThread : public std::enable_shared_from_this<StoreThread> {
     std::uint64_t last_ = 0;  // the last number given
     std::deque<std::vector<StoredAgent>> agents_;
     std::shared_ptr<StoreCopy> copy_;
-    std::optional<std::string> secret_history_;  // as it was in the file
+    std::optional<StoredNotes> notes_;  // as they were in the file
     std::string failure_;
     std::string refusal_;  // ends the start
     bool opened_ = false;  // it has been tried

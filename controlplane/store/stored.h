@@ -2,6 +2,7 @@
 // The contents of the store's file as plain values, and a change of it.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -44,16 +45,23 @@ struct StoredAgent {
     friend bool operator==(const StoredAgent&, const StoredAgent&) = default;
 };
 
-// The ids of the secrets that the router has and has removed; peers/secret_history.h has the
-// format.
-struct StoredSecretHistory {
+// A text that a module keeps for the next run. peers/secret_history.h and cluster/peer_history.h
+// have the formats.
+struct StoredNote {
+    enum Kind : std::uint8_t { secret_history, peer_history };
+
+    static constexpr std::array<std::string_view, 2> kTables{"secret_history", "peer_history"};
+
+    Kind kind = secret_history;
     std::string text;
 
-    friend bool operator==(const StoredSecretHistory&, const StoredSecretHistory&) = default;
+    friend bool operator==(const StoredNote&, const StoredNote&) = default;
 };
 
-// Writes the row of an agent, deletes it by its id, or replaces the history.
-using StoreChange = std::variant<StoredAgent, routing::AgentId, StoredSecretHistory>;
+using StoredNotes = std::array<std::string, StoredNote::kTables.size()>;  // by kind
+
+// Writes the row of an agent, deletes it by its id, or replaces a note.
+using StoreChange = std::variant<StoredAgent, routing::AgentId, StoredNote>;
 
 // Encodes offers for one column. Each has its kind (1 byte), priority, weight and length of the
 // text (2 bytes each, big-endian), and the text.

@@ -2,9 +2,6 @@
 #include "gossip/claims/catch_up.h"
 
 #include <algorithm>
-#include <utility>
-
-#include "gossip/claims/consistency.h"
 
 namespace posthaste::gossip::claims {
 
@@ -17,53 +14,33 @@ constexpr unsigned kRetryDoublings = 3;
 constexpr std::uint64_t kRefusedRecordsPerMs = 2;
 constexpr std::uint64_t kRetryMaxMs = 300'000;
 constexpr std::uint32_t kRoomGainedPart = 8;  // of the table; so much new room ends the wait
-constexpr std::uint64_t kSlowTransferMs = 1'000;
 
 }  // namespace
 
-void CatchUp::follow_member(RouterId router, std::uint64_t now_ms) {
+void CatchUp::follow_member(RouterId router) {
     if (!store_.is_live(router)) {
         lags_.erase(router);
     } else if (store_.keyspace(router) == nullptr && store_.is_eligible(router)) {
-        lags_.try_emplace(router, Lag{.since_ms = now_ms, .is_large = true});
+        lags_.try_emplace(router);
     }
 }
 
-void CatchUp::hear(RouterId router, const Position& at, std::uint64_t now_ms) {
+void CatchUp::hear(RouterId router, const Position& at) {
     const Keyspace* const held = store_.keyspace(router);
     if (router == store_.self() || (held != nullptr && at <= held->at) || !store_.is_live(router) ||
         (lags_.size() >= store_.options().limits.origins_max && !lags_.contains(router))) {
         return;
     }
-    Lag& behind = lags_.try_emplace(router, Lag{.since_ms = now_ms}).first->second;
-    if (!behind.target || behind.latest < at) {
-        behind.latest = at;
-        behind.latest_ms = now_ms;
-    }
-    behind.target = behind.target.value_or(at);
-    behind.is_large = behind.is_large || held == nullptr || held->at.generation != at.generation ||
-                      lag(held->at, at) > large_lag_;
+    std::optional<Position>& latest = lags_[router].latest;
+    latest = std::max(latest.value_or(at), at);
 }
 
-void CatchUp::hear_owner(RouterId router, const Position& at, std::uint64_t now_ms) {
-    hear(router, at, now_ms);
+void CatchUp::hear_owner(RouterId router, const Position& at) {
+    hear(router, at);
     const auto found = lags_.find(router);
-    if (found != lags_.end() && found->second.target &&
-        found->second.latest.generation > at.generation) {
-        found->second.target = found->second.latest = at;
+    if (found != lags_.end() && found->second.latest.value_or(at).generation > at.generation) {
+        found->second.latest = at;
         drop_reached(found);
-    }
-}
-
-void CatchUp::set_delayed(RouterId router, bool is_delayed, std::uint64_t now_ms) {
-    if (const auto found = lags_.find(router); found != lags_.end()) {
-        if (std::exchange(found->second.is_delayed, is_delayed) && !is_delayed) {
-            drop_reached(found);
-        }
-    } else if (const Keyspace* const held = is_delayed ? store_.keyspace(router) : nullptr;
-               held != nullptr && store_.is_live(router)) {
-        lags_[router] = {
-            .since_ms = now_ms, .target = held->at, .latest = held->at, .is_delayed = true};
     }
 }
 
@@ -76,21 +53,8 @@ void CatchUp::note_progress(RouterId router) {
 
 void CatchUp::drop_reached(std::map<RouterId, Lag>::iterator lag) {
     const Keyspace* const held = store_.keyspace(lag->first);
-    Lag& behind = lag->second;
-    if (held == nullptr || behind.is_delayed || (behind.target && held->at < *behind.target)) {
-        return;
-    }
-    if (!behind.target || behind.latest <= held->at) {
+    if (held != nullptr && lag->second.latest <= held->at) {
         lags_.erase(lag);
-        return;
-    }
-    const RouterId router = lag->first;
-    const Lag reached = behind;
-    lags_.erase(lag);
-    hear(router, reached.latest, reached.latest_ms);
-    // What changed during a slow transfer is not merely in transit.
-    if (const auto next = lags_.find(router); next != lags_.end() && reached.is_large) {
-        next->second.is_large |= reached.latest_ms >= reached.since_ms + kSlowTransferMs;
     }
 }
 

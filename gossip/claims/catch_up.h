@@ -14,29 +14,20 @@ namespace posthaste::gossip::claims {
 class CatchUp {
   public:
     struct Lag {
-        std::uint64_t since_ms = 0;        // when `target` was heard of, or the router appeared
-        std::optional<Position> target{};  // nullopt: no peer has listed the keyspace yet
-        Position latest{};                 // the next target
-        std::uint64_t latest_ms = 0;
-        bool is_large = false;    // the whole keyspace is missing, or many or old changes
-        bool is_delayed = false;  // the router's changes are queued on the link
-        unsigned refusals = 0;    // consecutive ranges for which the store had no room
+        std::optional<Position> latest{};  // nullopt: no peer has listed the keyspace yet
+        unsigned refusals = 0;             // consecutive ranges for which the store had no room
         std::uint64_t retry_ms = 0;
         std::uint32_t room = 0;  // of the store at the last refusal, in records
     };
 
-    // A lag of more than `large_lag` versions is large.
-    CatchUp(const ClaimStore& store, std::uint64_t large_lag)
-        : store_(store), large_lag_(large_lag) {}
+    explicit CatchUp(const ClaimStore& store) : store_(store) {}
 
     // Call this when the router's membership has changed.
-    void follow_member(RouterId router, std::uint64_t now_ms);
+    void follow_member(RouterId router);
     // A peer has the router's keyspace at this position.
-    void hear(RouterId router, const Position& at, std::uint64_t now_ms);
+    void hear(RouterId router, const Position& at);
     // The router itself is at this position, so no higher one that others reported can be reached.
-    void hear_owner(RouterId router, const Position& at, std::uint64_t now_ms);
-    // Whether the router's session is slow (DelayProbe).
-    void set_delayed(RouterId router, bool is_delayed, std::uint64_t now_ms);
+    void hear_owner(RouterId router, const Position& at);
     // A range of the router's keyspace was applied.
     void note_progress(RouterId router);
     // The store had no room for a range, of which `records` had arrived.
@@ -52,7 +43,6 @@ class CatchUp {
     void drop_reached(std::map<RouterId, Lag>::iterator lag);
 
     const ClaimStore& store_;
-    std::uint64_t large_lag_;
     std::map<RouterId, Lag> lags_;
 };
 

@@ -31,6 +31,10 @@ static_assert(sizeof(Printed) == 64);
 // of the changes learn of each departure in a large batch.
 constexpr std::uint64_t kWithdrawalGraceMs = 1'000;
 
+bool is_silent_claim(const Entry& claim) noexcept {
+    return claim.body.state == routing::AgentState::draining && claim.load == routing::kSilentLoad;
+}
+
 }  // namespace
 
 std::uint64_t ClaimStore::hash_of(const Slot& slot, RouterId router) const {
@@ -114,9 +118,8 @@ void ClaimStore::fill(Slot& slot, Keyspace& keyspace, const Entry& entry) {
         slot.tenant = body.tenant;
         slot.extended = body.extended ? 1 : 0;
         slot.reports_outages = body.reports_outages ? 1 : 0;
-        slot.silent =
-            body.state == routing::AgentState::draining && entry.load == routing::kSilentLoad ? 1
-                                                                                              : 0;
+        slot.subscribes = body.subscribes ? 1 : 0;
+        slot.silent = is_silent_claim(entry) ? 1 : 0;
         slot.mobility = body.mobility;
         slot.state = static_cast<std::uint8_t>(body.state) & 3U;
         slot.sticky = body.sticky ? 1 : 0;
@@ -363,7 +366,8 @@ ClaimBody ClaimStore::body_of(const Slot& slot) const {
             .owner = slot.owner,
             .tenant = slot.tenant,
             .extended = slot.extended != 0,
-            .reports_outages = slot.reports_outages != 0};
+            .reports_outages = slot.reports_outages != 0,
+            .subscribes = slot.subscribes != 0};
 }
 
 Entry ClaimStore::entry_of(const Slot& slot) const {

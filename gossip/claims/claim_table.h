@@ -35,7 +35,8 @@ struct Slot {
     std::uint32_t before = kNoSlot;  // previous slot of the keyspace, by version
     std::uint32_t after = kNoSlot;
     std::uint16_t keyspace = 0;
-    RecordKind kind : 7;
+    RecordKind kind : 6;
+    std::uint8_t subscribes : 1 = 0;
     std::uint8_t has_new_load : 1 = 0;  // the load has changed since the record was written
     std::uint8_t state : 2 = 0;
     std::uint8_t sticky : 1 = 0;

@@ -225,8 +225,8 @@ struct Owners {
 };
 
 // The tenant of each claim of the next message but `Owners`: a push, a chunk, or the answer to a
-// question. It is a message of its own for the same reason. Further words are two bitmaps with one
-// bit for each claim: `extended`, then `reports_outages`.
+// question. It is a message of its own for the same reason. Further words are bitmaps with one bit
+// for each claim: `extended`, `reports_outages` and `subscribes`.
 struct ClaimTenants {
     std::vector<std::uint64_t> tenants;
 };
@@ -239,7 +239,7 @@ struct OutageReport {
     std::uint32_t age_ms = 0;  // of the last such list
 };
 
-// See DelayProbe.
+// See EchoProbe.
 struct Echo {
     bool is_reply = false;
 };

@@ -150,7 +150,8 @@ std::expected<ClaimBody, Refusal> OwnClaims::make_body(const routing::AgentId& a
                    .owner = attachment.owner,
                    .tenant = attachment.tenant,
                    .extended = attachment.extended,
-                   .reports_outages = attachment.reports_outages};
+                   .reports_outages = attachment.reports_outages,
+                   .subscribes = routing::has_subscription(attachment.offers)};
     // Each process counts its epochs from 0, and its key has shown that it may have the id. So the
     // session of an agent with a key is not outranked by the epoch of an earlier one.
     const auto keep_up_with = [&body](const ClaimBody& earlier) {

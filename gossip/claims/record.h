@@ -37,6 +37,7 @@ struct ClaimBody {
     std::uint64_t tenant = 0;      // as in routing::Credentials; left out like the owner
     bool extended = false;         // the agent is an extended client; also left out
     bool reports_outages = false;  // as in routing::Registration; also left out
+    bool subscribes = false;       // see routing::mark_subscriptions(); also left out
 
     friend bool operator==(const ClaimBody&, const ClaimBody&) = default;
 };

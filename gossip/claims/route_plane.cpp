@@ -12,6 +12,8 @@ namespace {
 
 constexpr std::size_t kLoadsPerFrame = 1'024;
 constexpr std::size_t kLoadsPerFrameMin = 256;
+constexpr std::uint64_t kEchoMs = 250;  // to each peer, plus 1 ms for each peer that there is
+constexpr std::uint64_t kProbeScanMs = 5;
 constexpr std::size_t kUnnotedMax = 65'536;  // changed agents that OwnClaims has not seen yet
 
 }  // namespace
@@ -105,6 +107,13 @@ void RoutePlane::on_timer(std::uint64_t now_ms) {
         next_push_ms_ = now_ms + state_.options.push_ms;
         push_all();
         state_.own.collect(now_ms);  // only now, so that peers have got the withdrawals
+    }
+    if (now_ms >= next_probe_ms_) {
+        next_probe_ms_ = now_ms + kProbeScanMs;
+        const std::uint64_t interval_ms = std::min(kEchoMs + state_.peers.size(), 2 * kEchoMs);
+        for (Session* const peer : state_.peers) {
+            peer->probe(interval_ms, now_ms);
+        }
     }
     if (now_ms >= next_load_ms_) {
         send_loads(now_ms);
@@ -210,7 +219,7 @@ void RoutePlane::set_member(RouterId router, Membership membership) {
     } else {
         state_.store.set_eligible(router, membership == Membership::alive);
     }
-    state_.catch_up.follow_member(router, state_.now_ms);
+    state_.catch_up.follow_member(router);
     // If its host has restarted, only a message shows that the connection is dead.
     if (Session* const session = state_.session_of(router);
         session != nullptr && membership == Membership::alive) {

@@ -43,7 +43,6 @@ void Session::on_bytes(std::span<const std::uint8_t> bytes, std::uint64_t now_ms
     }
     state_.counters.bytes_received += bytes.size();
     heard_ms_ = now_ms;
-    const std::size_t received = bytes.size();
     // In pieces, so that at most one frame is buffered.
     while (!bytes.empty() && !closed_) {
         const std::size_t piece = std::min(bytes.size(), kFrameBytesMax);
@@ -70,7 +69,6 @@ void Session::on_bytes(std::span<const std::uint8_t> bytes, std::uint64_t now_ms
             }
         }
     }
-    follow_delay(received, now_ms);
     pump(now_ms);
 }
 
@@ -99,7 +97,6 @@ void Session::end_all() {
         state_.established.erase(number(peer_));
         state_.peers.erase(std::ranges::lower_bound(state_.peers, peer_, {}, &Session::peer));
         ++state_.peer_changes;
-        state_.catch_up.set_delayed(peer_, false, heard_ms_);
         if (const auto compared = state_.compared.extract(number(peer_))) {
             state_.note_drift(compared.mapped().drift, {});
         }
@@ -191,7 +188,7 @@ void Session::dispatch(const Message& message, std::uint64_t now_ms) {
         message);
 }
 
-void Session::take(const Hello& hello, std::uint64_t now_ms) {
+void Session::take(const Hello& hello, std::uint64_t /*now_ms*/) {
     if (established_) {
         close(Refusal::second_hello);
         return;
@@ -220,7 +217,6 @@ void Session::take(const Hello& hello, std::uint64_t now_ms) {
         send_root();
     }
     resend_loads();
-    static_cast<void>(now_ms);
 }
 
 // If two routers connect to each other at the same time, both must keep the same connection: the

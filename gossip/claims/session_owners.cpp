@@ -1,12 +1,21 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Session: the owners and tenants of claims, and questions about the holder of an id.
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "gossip/claims/session.h"
 
 namespace posthaste::gossip::claims {
 namespace {
+
+// In the order of their bitmaps, which follow the tenants of a message's claims.
+constexpr std::array kClaimFlags{
+    &ClaimBody::extended, &ClaimBody::reports_outages, &ClaimBody::subscribes};
+
+std::size_t word_of_flag(std::size_t flag, std::size_t claim, std::size_t claims) {
+    return claims + flag * ((claims + 63) / 64) + claim / 64;
+}
 
 // Calls `use` for the body of each record in a message, and for its word in the tenants message.
 template <typename AnyMessage, typename Use>
@@ -66,7 +75,7 @@ void Session::add_owners(Message& message) {
 std::vector<std::uint8_t> Session::tenants_frame(const Message& message) const {
     bool any = false;
     for_each_body(message, [&any](const ClaimBody& body, std::uint64_t word) {
-        any = any || word != 0 || body.extended;
+        any = any || word != 0 || body.extended || body.subscribes;
     });
     if (!any) {
         return {};
@@ -77,17 +86,13 @@ std::vector<std::uint8_t> Session::tenants_frame(const Message& message) const {
     });
     const std::size_t count = told.tenants.size();
     std::size_t next = 0;
-    const auto set_bit = [&](std::size_t bitmap) {
-        const std::size_t at = bitmap + next / 64;
-        told.tenants.resize(std::max(told.tenants.size(), at + 1));
-        told.tenants[at] |= std::uint64_t{1} << next % 64;
-    };
     for_each_body(message, [&](const ClaimBody& body, std::uint64_t /*word*/) {
-        if (body.extended) {
-            set_bit(count);
-        }
-        if (body.reports_outages) {
-            set_bit(count + (count + 63) / 64);
+        for (std::size_t flag = 0; flag < kClaimFlags.size(); ++flag) {
+            if (body.*kClaimFlags[flag]) {
+                const std::size_t at = word_of_flag(flag, next, count);
+                told.tenants.resize(std::max(told.tenants.size(), at + 1));
+                told.tenants[at] |= std::uint64_t{1} << next % 64;
+            }
         }
         ++next;
     });
@@ -114,13 +119,12 @@ void Session::add_tenants(Message& message) {
     for_each_body(message,
                   [&count](const ClaimBody& /*body*/, std::uint64_t /*word*/) { ++count; });
     const auto word = [&](std::size_t at) { return at < tenants.size() ? tenants[at] : 0; };
-    const auto bit = [&](std::size_t bitmap) {
-        return (word(bitmap + next / 64) >> next % 64 & 1U) != 0;
-    };
     for_each_body(message, [&](ClaimBody& body, std::uint64_t& value) {
         value = word(next);
-        body.extended = bit(count);
-        body.reports_outages = bit(count + (count + 63) / 64);
+        for (std::size_t flag = 0; flag < kClaimFlags.size(); ++flag) {
+            body.*kClaimFlags[flag] =
+                (word(word_of_flag(flag, next, count)) >> next % 64 & 1U) != 0;
+        }
         ++next;
     });
 }

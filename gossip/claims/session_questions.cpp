@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Questions about agents and capabilities, their answers, and outage reports.
+// Questions about agents and capabilities, their answers, echoes and outage reports.
 #include <algorithm>
 #include <string>
 #include <unordered_map>
@@ -142,19 +142,18 @@ void Session::take(const Providers& answer, std::uint64_t now_ms) {
 void Session::take(const Echo& echo, std::uint64_t now_ms) {
     if (echo.is_reply) {
         probe_.note_reply(now_ms);
-    } else {
-        send(Echo{.is_reply = true});
-    }
-}
-
-void Session::follow_delay(std::size_t received, std::uint64_t now_ms) {
-    if (!established_) {
         return;
     }
-    if (probe_.note_bytes(received, now_ms)) {
-        send(Echo{});
+    if (const DigestRow own = *state_.store.row(state_.store.self()); own.at != pushed_) {
+        send(DigestRows{.all = false, .answer = false, .rows = {own}});
     }
-    state_.catch_up.set_delayed(peer_, probe_.is_delayed(now_ms), now_ms);
+    send(Echo{.is_reply = true});
+}
+
+void Session::probe(std::uint64_t interval_ms, std::uint64_t now_ms) {
+    for (const Message& message : probe_.turn(state_.store.row(peer_), interval_ms, now_ms)) {
+        send(message);
+    }
 }
 
 void Session::take(const OutageReport& report, std::uint64_t /*now_ms*/) {

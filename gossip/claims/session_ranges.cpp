@@ -171,7 +171,7 @@ void Session::take(const RangeCommit& message, std::uint64_t now_ms) {
     const auto lag = state_.catch_up.lags().find(router);
     if (Session* const owner = state_.session_of(router);
         owner != nullptr && owner != this && lag != state_.catch_up.lags().end()) {
-        owner->heard_of(router, Position(lag->second.latest), now_ms);
+        owner->heard_of(router, lag->second.latest.value_or(Position{}), now_ms);
     }
 }
 
@@ -216,7 +216,7 @@ std::optional<Refusal> Session::settle(const UpdateResult& result,
                                        std::uint64_t now_ms) {
     const RouterId self = state_.store.self();
     if (result.refusal) {
-        state_.catch_up.hear(range.router, range.to, now_ms);
+        state_.catch_up.hear(range.router, range.to);
         if (is_lack_of_room(*result.refusal)) {
             state_.catch_up.note_refusal(range.router, 0, now_ms);
         } else if (*result.refusal == Refusal::gap || *result.refusal == Refusal::not_from_start) {
@@ -253,6 +253,7 @@ void Session::take(const Push& push, std::uint64_t now_ms) {
     if (!held || tag_of(held->at.generation) != push.life) {
         ++state_.counters.updates[static_cast<std::size_t>(UpdateOutcome::rejected)];
         state_.refuse(Refusal::not_from_start);
+        probe_.void_requests();
         if (!state_.pulling.contains(number(peer_))) {
             send_root_again(now_ms);  // the peer's rows will show what to pull
         }
@@ -260,6 +261,7 @@ void Session::take(const Push& push, std::uint64_t now_ms) {
     }
     const Range range{
         .router = peer_, .from = push.from, .to = {held->at.generation, push.to}, .floor = 0};
+    probe_.note_announced(range.to);
     // A push may be older than the parts of a long delta that came from a third router.
     const UpdateResult result =
         state_.store.keyspace(peer_)->applied_to != 0

@@ -238,7 +238,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as temporary:
         output = pathlib.Path(temporary)
         key_ids = record_key_files(ROOT / "tools/client",
-                                   build / "tools/client/c/libposthaste.so.1", output)
+                                   build / "tools/client/c/libposthaste.so", output)
         expected: dict[str, Any] = {"key_ids": key_ids, "agents": {}, "since_ms": {}}
         with Laboratory(build, idle_sleep_us=1_000) as lab:
             Recording(lab, output, expected).record_store()

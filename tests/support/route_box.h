@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "controlplane/cluster/cluster_routes.h"
+#include "controlplane/completeness/completeness.h"
 #include "routing/capability/capability_name.h"
 #include "tests/support/map_fib.h"
 #include "tests/support/plane_pair.h"
@@ -121,7 +122,16 @@ struct RouteBox {
              std::uint32_t routes_max,
              const controlplane::ClusterRoutes::Options& options = {})
         : rib({.routes_max = routes_max}, hash_key(1)),
-          routes({plane, rib, writer, next_hops, loads, discovery, providers, config}, options) {
+          routes({plane,
+                  rib,
+                  writer,
+                  next_hops,
+                  loads,
+                  discovery,
+                  providers,
+                  config,
+                  completeness.left_out()},
+                 options) {
         static_cast<void>(next_hops.apply(config, 0));
     }
 
@@ -155,6 +165,7 @@ struct RouteBox {
     FakeLoads loads;
     routing::Discovery discovery{{}, hash_key(2)};
     RibProviders providers{rib};
+    controlplane::Completeness completeness;
     controlplane::ClusterRoutes routes;
     std::vector<routing::OfferChange> offers;
     std::vector<claims::Event> events;  // all there were

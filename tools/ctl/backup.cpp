@@ -14,8 +14,8 @@
 #include <filesystem>
 #include <set>
 
+#include "routing/base/hex_text.h"
 #include "tools/ctl/frame_output.h"
-#include "tools/ctl/payload.h"
 #include "tools/ctl/render.h"
 #include "tools/ctl/tar.h"
 
@@ -71,7 +71,8 @@ Written write_archive(RouterClient& router,
             if (!answer || !(*answer)["ok"].get<bool>()) {
                 return std::unexpected(failure_of(answer, settings));
             }
-            const std::string data = bytes_of_hex(answer->at("data").at("data").get<std::string>());
+            const std::string data =
+                routing::bytes_of_hex(answer->at("data").at("data").get<std::string>());
             output.write(data);
             bytes += data.size();
         }

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <cstdio>
 #include <cstring>
 #include <format>
@@ -78,16 +77,6 @@ std::expected<std::vector<std::string>, std::string> load_payload(std::vector<st
     }
     *payload = std::move(*digits);
     return words;
-}
-
-std::string bytes_of_hex(const std::string& digits) {
-    std::string bytes;
-    for (std::size_t at = 0; at + 1 < digits.size(); at += 2) {
-        std::uint8_t byte = 0;
-        std::from_chars(&digits[at], &digits[at] + 2, byte, 16);
-        bytes.push_back(static_cast<char>(byte));
-    }
-    return bytes;
 }
 
 }  // namespace posthaste::tools

@@ -15,7 +15,4 @@ namespace posthaste::tools {
 [[nodiscard]] std::expected<std::vector<std::string>, std::string> load_payload(
     std::vector<std::string> words);
 
-// The bytes of an answer's hexadecimal text.
-[[nodiscard]] std::string bytes_of_hex(const std::string& digits);
-
 }  // namespace posthaste::tools

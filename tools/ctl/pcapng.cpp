@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "tools/ctl/pcapng.h"
 
-#include "tools/ctl/payload.h"
+#include "routing/base/hex_text.h"
 
 namespace posthaste::tools {
 
@@ -70,7 +70,7 @@ std::string pcapng_header(const Json& start) {
 
 std::string pcapng_packet(const Json& frame, std::uint64_t lost) {
     const auto at_ns = frame.at("at_ns").get<std::uint64_t>();
-    const std::string data = bytes_of_hex(frame.at("data").get<std::string>());
+    const std::string data = routing::bytes_of_hex(frame.at("data").get<std::string>());
     const std::uint32_t direction = frame.at("sent").get<bool>() ? kOutbound : kInbound;
     std::string body = little_endian(frame.at("port").get<std::uint32_t>(), 4);
     body += little_endian(at_ns >> 32, 4) + little_endian(at_ns, 4);

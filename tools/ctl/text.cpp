@@ -56,9 +56,12 @@ std::string number_cell(std::string_view key, const Json& value) {
 }
 
 std::string list_cell(std::string_view key, const Json& list) {
+    const bool has_phrases = std::ranges::any_of(list, [](const Json& item) {
+        return item.is_string() && item.get_ref<const std::string&>().contains(' ');
+    });
     std::string text;
     for (const Json& item : list) {
-        text += text.empty() ? "" : " ";
+        text += text.empty() ? "" : has_phrases ? "; " : " ";
         if (!item.is_object()) {
             text += cell(key, item);
             continue;

@@ -114,6 +114,7 @@ constexpr std::array kCapabilities{
     Key{"providers"},
     Key{"available"},
     Key{"available_here"},
+    Key{"subscribers"},
     Key{"bytes"},
     Key{"matching"},
     Key{"queued"},

@@ -118,9 +118,10 @@ class RealBox {
     support::RibProviders here{rib};
     routing::ProviderSets sets{qsbr_, 100};
     routing::CapabilityIndex index{rib.names(), sets, *fib, {}};
+    LeftOutOffers left_out;
     std::unique_ptr<ClusterRoutes> routes = std::make_unique<ClusterRoutes>(
         ClusterRoutes::Parts{
-            cluster_.planes[1], rib, writer, next_hops, loads, discovery, here, config},
+            cluster_.planes[1], rib, writer, next_hops, loads, discovery, here, config, left_out},
         ClusterRoutes::Options{});
 
   private:

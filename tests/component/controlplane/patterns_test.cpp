@@ -5,6 +5,7 @@
 
 #include <gtest/gtest.h>
 
+#include <map>
 #include <memory>
 #include <random>
 #include <set>
@@ -36,7 +37,7 @@ class patterns : public ::testing::Test {
     patterns() {
         index_ = std::make_unique<routing::CapabilityIndex>(
             rib_.names(), sets_, *fib_, routing::CapabilityIndexOptions{});
-        patterns_ = std::make_unique<Patterns>(builder_, rib_.names(), *index_, config_);
+        patterns_ = std::make_unique<Patterns>(builder_, rib_.names(), *index_, left_out_, config_);
     }
 
     static routing::RibLimits limits() {
@@ -110,6 +111,7 @@ class patterns : public ::testing::Test {
     routing::FibWriter writer_{rib_, table_};
     routing::ProviderSets sets_{qsbr_, 512};
     std::unique_ptr<routing::CapabilityIndex> index_;
+    LeftOutOffers left_out_;
     std::unique_ptr<Patterns> patterns_;
     Builder builder_;
 };
@@ -122,31 +124,54 @@ Offer regex(const std::string& text) {
     return {.kind = OfferKind::regex, .text = text};
 }
 
-TEST_F(patterns, listeners_of_an_offered_name_follow_all_changes_of_offers) {
+Offer subscription(Offer offer) {
+    return {offer.kind, 0, 1, std::move(offer.text), true};
+}
+
+TEST_F(patterns, publications_and_requests_follow_all_changes_of_offers_and_subscriptions) {
     const Offer exact{.kind = OfferKind::name, .text = "news/a"};
-    const std::vector<Offer> choice = {exact, glob("news/*"), glob("*/a"), glob("other/*")};
-    std::set<AgentId> expected;
-    std::mt19937 random(1);
-    for (int step = 0; step < 100; ++step) {
-        const auto number = static_cast<std::uint32_t>(1 + random() % 3);
-        const std::size_t which = random() % choice.size();
-        offer(number, {choice[which]});
-        settle();
-        apply();
-        expected.erase(numbered_id(number));
-        if (which != 3) {
-            expected.insert(numbered_id(number));
-        }
-        ask(exact.text);
-        const FibEntry* const entry =
-            fib_->find(routing::capability_key(routing::capability_id(exact.text)));
-        std::set<AgentId> listeners;
-        for (const auto* const set : sets_.listeners(entry->provider_set()).sets()) {
+    std::vector<Offer> choice = {exact, glob("news/*"), regex(".*/a"), glob("other/*")};
+    for (std::size_t i = 0; i < 4; ++i) {
+        choice.push_back(subscription(choice[i]));
+    }
+    const AgentId id = routing::capability_id(exact.text);
+    const auto set_of = [this](const AgentId& of) {
+        const FibEntry* const entry = fib_->find(routing::capability_key(of));
+        return entry == nullptr ? 0 : entry->provider_set();
+    };
+    const auto agents_in = [](const auto& sets) {
+        std::set<AgentId> agents;
+        for (const routing::ProviderSet* const set : sets) {
             for (std::size_t i = 0; set != nullptr && i < set->providers().size(); ++i) {
-                listeners.insert(set->providers()[i].agent);
+                agents.insert(set->providers()[i].agent);
             }
         }
-        ASSERT_EQ(listeners, expected) << step;
+        return agents;
+    };
+    std::map<AgentId, std::size_t> chosen;
+    const auto agents_with = [&chosen](const std::set<std::size_t>& choices) {
+        std::set<AgentId> agents;
+        for (const auto& [agent, which] : chosen) {
+            if (choices.contains(which)) {
+                agents.insert(agent);
+            }
+        }
+        return agents;
+    };
+    std::mt19937 random(1);
+    for (int step = 0; step < 300; ++step) {
+        const auto number = static_cast<std::uint32_t>(1 + random() % 3);
+        offer(number, {choice[chosen[numbered_id(number)] = random() % choice.size()]});
+        settle();
+        apply();
+        ask(exact.text);
+        static_cast<void>(patterns_->answer(id, exact.text, now_ms_, 1, true));
+        ASSERT_EQ(agents_in(sets_.listeners(set_of(id), set_of(routing::topic_id(id))).sets()),
+                  agents_with({0, 1, 2, 4, 5, 6}))
+            << step;
+        ASSERT_EQ(agents_in(std::array{sets_.read(set_of(id))}),
+                  agents_with({0}).empty() ? agents_with({1, 2}) : agents_with({0}))
+            << step;
     }
     for (const std::uint32_t number : {1U, 2U, 3U}) {
         offer(number, {});
@@ -172,7 +197,7 @@ TEST_F(patterns, listeners_say_when_too_many_patterns_match) {
         apply();
         ask(name);
         const AgentId key = routing::capability_key(routing::capability_id(name));
-        return sets_.listeners(fib_->find(key)->provider_set()).lacks_patterns;
+        return sets_.lacks_patterns(fib_->find(key)->provider_set());
     };
     const Offer exact{.kind = OfferKind::name, .text = name};
     EXPECT_TRUE(lacks_patterns_with({glob("a*")}));
@@ -193,7 +218,7 @@ TEST_F(patterns, tenants_share_the_room_for_the_unions_of_offered_names) {
         apply();
         return std::ranges::count_if(names, [this](const Offer& name) {
             const auto listeners =
-                sets_.listeners(index_->set_of(rib_.names().find(name.kind, name.text)));
+                sets_.listeners(index_->set_of(rib_.names().find(name.kind, name.text)), 0);
             EXPECT_EQ(listeners.lacks_patterns, listeners.by_pattern == nullptr);
             return !listeners.lacks_patterns;
         });

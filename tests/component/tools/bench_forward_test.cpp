@@ -105,6 +105,7 @@ TEST(bench_forward, forwards_the_mix_of_requests_and_all_its_variants) {
                                    "paths",
                                    "tags",
                                    "access",
+                                   "default",
                                    "ways_back",
                                    "isolated_tenants",
                                    "some_heartbeats",

@@ -58,4 +58,20 @@ TEST_F(registrar_flags, answers_to_queries_say_that_the_router_is_unsettled) {
     EXPECT_EQ(flags_for(Type::query, known, 256), 256U);
 }
 
+TEST_F(registrar_flags, only_a_query_that_accepts_a_partial_list_gets_one) {
+    using routing::Type;
+    directory_.sets["math"] = routing::ProviderSet::make(nullptr, {});
+    directory_.lacks = routing::Missing::table_full;
+    registrar_.set_outage(true);
+    EXPECT_EQ(flags_for(Type::register_agent, kPadding, 256), 512U);
+    const Bytes name = tlv(1, "math");
+    EXPECT_EQ(flags_for(Type::query, name + kPadding, 256), 256U | 512 | 1'024);
+    EXPECT_EQ(answer().type, Type::error);
+    for (const Bytes& accepts : {Bytes{40, 1, 32}, Bytes{48, 4, 0, 0, 0, 1}}) {
+        EXPECT_EQ(flags_for(Type::query, name + accepts + kPadding, 256), 256U | 512 | 1'024);
+        EXPECT_EQ(answer().type, Type::query_reply);
+    }
+    EXPECT_EQ(flags_for(routing::Drop::unknown_capability, 256), 256U | 1'024);
+}
+
 }  // namespace posthaste::controlplane

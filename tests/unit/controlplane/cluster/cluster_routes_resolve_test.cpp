@@ -170,7 +170,7 @@ TEST(cluster_routes_resolve,
     EXPECT_TRUE(cluster[1].offers.empty());
     EXPECT_EQ(cluster[1].routes.counts().offers_left_out, 1U);
     EXPECT_EQ(cluster[1].routes.counts().without_offers, 1U);
-    EXPECT_EQ(cluster[1].routes.left_out().limit(), "[capabilities] names_max");
+    EXPECT_EQ(cluster[1].completeness.left_out().limit(), "[capabilities] names_max");
     cluster.pass(3'000);
     EXPECT_EQ(cluster[1].routes.counts().offers_left_out, 1U) << "there still is no room";
     // Found by what it offers as soon as there is.
@@ -192,7 +192,7 @@ TEST(cluster_routes_resolve, many_routes_without_offers_get_them_when_there_is_r
     cluster.pass(1'000);
     ASSERT_EQ(cluster[1].writer.claims(), kClaims);
     EXPECT_EQ(cluster[1].routes.counts().without_offers, kClaims);
-    EXPECT_EQ(cluster[1].routes.left_out().limit(), "[capabilities] providers_max");
+    EXPECT_EQ(cluster[1].completeness.left_out().limit(), "[capabilities] providers_max");
     cluster[1].rib.set_limits({.routes_max = 10'000});
     cluster.pass(3'000);
     EXPECT_EQ(cluster[1].rib.offers_held(), kClaims);

@@ -310,7 +310,7 @@ TEST(cluster_routes, an_agent_nobody_told_of_is_asked_for_and_shown) {
 TEST(cluster_routes, a_capability_nobody_told_of_is_asked_for_and_agents_that_have_it_shown) {
     claims::PlaneOptions silent = support::PlaneGroup::small_options();
     silent.push_ms = 1'000'000;
-    silent.digest_ms = 1'000'000;
+    silent.digest_ms = silent.behind_ms = 1'000'000;
     RouteCluster cluster(3, 1'000, silent);
     const routing::AgentId key = routing::capability_key(routing::capability_id("vision/ocr"));
     ASSERT_TRUE(cluster[1].discovery.want(key, cluster.planes.now_ms));

@@ -68,6 +68,13 @@ class replication : public testing::Test {
         return copy && copy->at == own->at && copy->fingerprint == own->fingerprint;
     }
 
+    // Router 2 has all that router 1 had claimed this long ago.
+    [[nodiscard]] std::uint64_t evidence_age_ms() {
+        const auto* const session = group[2].session_of(PlaneGroup::id(1));
+        const std::uint64_t read_ms = session == nullptr ? 0 : session->echoes().read_ms;
+        return read_ms == 0 ? UINT64_MAX : group.now_ms - read_ms;
+    }
+
     [[nodiscard]] std::uint64_t received() { return group[2].counters().bytes_received; }
 
     PlaneGroup group{2, router_options(kDefaultClaimsMax)};
@@ -182,10 +189,7 @@ TEST_F(replication, the_changes_made_during_a_slow_snapshot_are_part_of_its_lag)
     step(100);  // the snapshot comes from router 3, and news of the changes from their owner
     step(100);
     link(1, 2);
-    const auto has_large_lag = [this] {
-        const auto& lags = group[2].catch_up().lags();
-        return lags.contains(PlaneGroup::id(1)) && lags.at(PlaneGroup::id(1)).is_large;
-    };
+    const auto has_large_lag = [this] { return evidence_age_ms() > 1'000; };
     unsigned steps = 0;
     for (; has_large_lag() && steps < 3'000; ++steps) {
         add(steps % kStepsPerChange == 0 ? 1 : 0);
@@ -235,13 +239,28 @@ TEST_F(replication, changes_that_queue_up_on_a_slow_link_count_as_a_lag) {
             add(1);
             step(bytes);
         }
-        const auto& lags = group[2].catch_up().lags();
-        return !lags.empty() && lags.begin()->second.is_delayed;
+        return evidence_age_ms() > 1'000;
     };
     EXPECT_FALSE(churn(1'000));
     EXPECT_TRUE(churn(100));
     group.pass(100);
     EXPECT_TRUE(has_caught_up() && group[2].catch_up().lags().empty());
+}
+
+TEST_F(replication, an_echo_is_no_evidence_for_changes_from_before_its_session) {
+    add(10);
+    link(1, 2);
+    group.pass(500);
+    group.cut(1, 2);
+    add(2'000);
+    link(1, 2);
+    for (unsigned steps = 0; !has_caught_up(); ++steps) {
+        ASSERT_EQ(evidence_age_ms(), UINT64_MAX) << steps;
+        ASSERT_LT(steps, 3'000U);
+        step(1'000);
+    }
+    group.pass(300);
+    EXPECT_LT(evidence_age_ms(), 300U);
 }
 
 TEST_F(replication, withdrawals_give_way_to_live_claims) {

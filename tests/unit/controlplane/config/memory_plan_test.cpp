@@ -224,6 +224,18 @@ TEST(memory_plan, what_each_worker_remembers_of_frames_to_capabilities_is_in_the
     EXPECT_EQ(twice.conversations + twice.names_said, 2 * (more.conversations + more.names_said));
 }
 
+TEST(memory_plan, names_take_more_only_if_agents_of_several_tenants_can_share_them) {
+    Config config = two_ports("0000:03:00.0");
+    config.tenants.resize(1);
+    const std::uint64_t with_anonymous = plan_memory(config).heap;
+    for (PortConfig& port : config.ports) {
+        port.identity = IdentityMode::token;
+    }
+    EXPECT_LT(plan_memory(config).heap, with_anonymous);
+    config.tenants.resize(2);
+    EXPECT_EQ(plan_memory(config).heap, with_anonymous);
+}
+
 TEST(memory_plan, claims_of_the_cluster_are_what_their_table_takes) {
     Config config = two_ports("net_null0");
     const std::uint64_t alone = plan_memory(config).heap;

@@ -82,6 +82,16 @@ TEST(health, what_needs_attention_soon_is_a_warning) {
     EXPECT_EQ(verdict_with("/rates/ports/0/missed_per_second", 1), "warning frames_missed");
 }
 
+TEST(health, every_critical_kind_fails_cluster_check_and_a_warning_only_if_it_says_so) {
+    const auto fails = [](Severity severity, Fails declared) {
+        return FindingKind{"code", severity, declared}.fails_cluster_check();
+    };
+    EXPECT_TRUE(fails(Severity::critical, Fails::check_only));
+    EXPECT_FALSE(fails(Severity::warning, Fails::check_only));
+    EXPECT_TRUE(fails(Severity::warning, Fails::cluster_check));
+    EXPECT_TRUE(fails(Severity::warning, Fails::readiness));
+}
+
 TEST(health, a_router_that_has_left_needs_no_path) {
     EXPECT_EQ(verdict_with("/routers/0", {{"router", "east"}, {"out", true}, {"reached", false}}),
               "ok");

@@ -41,6 +41,13 @@ TEST(peer_message, the_finding_that_fails_the_check_arrives_however_many_there_a
     }
 }
 
+TEST(peer_message, a_critical_finding_fails_the_check_whatever_its_sender_says) {
+    const PeerReport got = after_its_way(PeerReport{
+        .findings = RouterFindings{{"tx_stalled", "", true, false}, {"overloaded", ""}}});
+    EXPECT_TRUE(got.findings.value().at(0).fails_cluster_check);
+    EXPECT_FALSE(got.findings.value().at(1).fails_cluster_check);
+}
+
 TEST(peer_message, every_name_fits) {
     const std::string longest(255, 'n');
     EXPECT_EQ(after_its_way(NameAnswer{support::numbered_id(1), longest}).name, longest);

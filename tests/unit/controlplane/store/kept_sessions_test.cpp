@@ -89,12 +89,14 @@ TEST_F(kept_sessions, with_a_short_lease_are_left_out) {
     EXPECT_EQ(after_.find_agent(support::numbered_id(1)), nullptr);
 }
 
-TEST_F(kept_sessions, without_agents_leave_no_file) {
+TEST_F(kept_sessions, without_agents_show_that_there_were_none) {
     add(1);
     ASSERT_TRUE(keep_sessions(path_, before_, ports_));
     ASSERT_TRUE(before_.deregister_agent(support::numbered_id(1), nullptr));
     ASSERT_TRUE(keep_sessions(path_, before_, ports_));
-    EXPECT_FALSE(std::filesystem::exists(path_));
+    EXPECT_TRUE(has_kept_sessions(path_));
+    EXPECT_EQ(take_sessions(path_, before_, ports_, 0, [] {}), 0U);
+    EXPECT_FALSE(has_kept_sessions(path_));
 }
 
 TEST_F(kept_sessions, are_forgotten_after_a_while) {

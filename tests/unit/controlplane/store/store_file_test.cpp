@@ -377,8 +377,8 @@ TEST_F(store_file, damage_is_found_by_the_check_and_the_file_is_left_as_it_is) {
     std::string damaged = bytes();
     ASSERT_GT(damaged.size(), 20'000U);
     EXPECT_TRUE(open()->check().has_value());
-    // The heads of all pages but the first, which has the schema.
-    for (std::size_t at = 4'096; at < damaged.size(); at += 4'096) {
+    // The heads of pages behind those of the schema.
+    for (std::size_t at = 12'288; at < damaged.size(); at += 4'096) {
         damaged.replace(at, 16, 16, '\x7f');
     }
     set_bytes(damaged);

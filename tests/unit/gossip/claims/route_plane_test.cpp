@@ -80,7 +80,7 @@ TEST(route_plane, a_change_is_pushed_without_a_digest) {
 TEST(route_plane, how_often_it_pushes_and_compares_can_change_while_it_runs) {
     PlaneOptions options = PlaneGroup::small_options();
     options.push_ms = 1'000'000;
-    options.digest_ms = 1'000'000;
+    options.digest_ms = options.behind_ms = 1'000'000;
     PlaneGroup group(2, options);
     group.connect(1, 2);
     group.pass(100);
