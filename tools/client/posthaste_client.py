@@ -8,7 +8,8 @@
     message = agent.receive(timeout=1.0)       # None where nothing came
 
 One thread per Agent. Nothing is sent behind the caller's back: whoever wants the registration
-to last calls heartbeat() before the lease ends (the `listen` command does).
+to last calls heartbeat() before the lease ends (the `listen` command does). The one-way messages
+of the client libraries are confirmed, and their copies dropped, when a call reads the socket.
 It has no secret, so beyond loopback the router's port needs `identity = open`.
 Users copy this file alone, so it imports only Python's own library.
 """
@@ -16,6 +17,7 @@ from __future__ import annotations
 
 import argparse
 import collections
+import contextlib
 import dataclasses
 import json
 import os
@@ -50,6 +52,9 @@ ERROR_NAMES = ("none", "unknown-agent", "unknown-capability", "no-available-prov
                "lifetime", "malformed", "unauthorised", "rate-limited", "draining", "overloaded",
                "too-large", "bad-version", "superseded", "conflict", "redirected", "forbidden")
 WANT_ERROR, TRACE, RELAYED, REDIRECTED, FRAGMENT = 1, 2, 4, 8, 16
+PACKED, ACKNOWLEDGE, REPORT, PROBE, HEADERS = 32, 64, 128, 1024, 2048
+FAILURE, INFORM, REQUEST = 0x07, 0x08, 0x13  # performatives
+CONFIRMED_MAX = 65_536  # messages whose copies are recognized
 TLV_PAD, TLV_CAPABILITY, TLV_ERROR, TLV_NAME, TLV_LEASE, TLV_STATE = 0, 1, 5, 32, 33, 34
 (TLV_LOAD, TLV_OFFER, TLV_PATTERN, TLV_PROVIDER, TLV_CURSOR, TLV_QUERY_FLAGS,
  TLV_SESSION, TLV_ADDS) = range(35, 43)
@@ -269,6 +274,8 @@ class Agent:
         self._received: collections.deque[Message] = collections.deque(maxlen=received_max)
         # Requests that are over. One that was sent again may be answered again.
         self._requested: collections.deque[tuple[int, int]] = collections.deque(maxlen=256)
+        self._confirmed: collections.OrderedDict[tuple[uuid.UUID, int, int], None] = \
+            collections.OrderedDict()
 
     def __enter__(self):
         return self
@@ -314,14 +321,23 @@ class Agent:
         return "draining" if state == bytes((STATES["draining"],)) else "running"
 
     def query(self, name, flags=0, timeout=2.0, tries=3, room=1024):
-        """All providers of a capability, in as many pages of `room` bytes as it takes."""
+        """All providers of a capability, in as many pages of `room` bytes as it takes. Waits up
+        to 10 s while the router may not know them all."""
         providers: list[Provider] = []
         cursor: int | None = 0
+        until = time.monotonic() + 10
         while cursor is not None:
             tlvs = encode_tlvs([(TLV_CAPABILITY, name.encode()),
                                 (TLV_CURSOR, struct.pack("!I", cursor)),
                                 (TLV_QUERY_FLAGS, bytes((flags,)))])
-            answer = self.request(QUERY, tlvs + bytes(max(0, room - len(tlvs))), timeout, tries)
+            try:
+                answer = self.request(QUERY, tlvs + bytes(max(0, room - len(tlvs))), timeout, tries)
+            except Refused as refusal:
+                if refusal.name != "overloaded" or time.monotonic() >= until:
+                    raise
+                self._await(Message(ROUTER_ID, self.id, message=self._next()),
+                            time.monotonic() + 0.1)  # nothing answers it; messages are kept
+                continue
             told = decode_tlvs(answer.payload)
             providers += [Provider.decode(value) for kind, value in told if kind == TLV_PROVIDER]
             cursor = next((int.from_bytes(v, "big") for k, v in told if k == TLV_CURSOR), None)
@@ -406,8 +422,26 @@ class Agent:
                 continue
             late = message.type in (ACK, ERROR, QUERY_REPLY) and message.source == ROUTER_ID and (
                 message.conversation, message.message) in self._requested
-            if not late:
+            if not late and self._confirm(message):
                 return message
+
+    def _confirm(self, message: Message) -> bool:
+        """Confirms a one-way message in one frame, if its sender would retransmit it otherwise.
+        Returns False for a copy of a message that has arrived before."""
+        kinds = FRAGMENT | PACKED | ACKNOWLEDGE | REPORT | PROBE | HEADERS
+        if message.type != MESSAGE or message.flags & kinds != ACKNOWLEDGE or \
+                message.performative in (FAILURE, INFORM, REQUEST) or \
+                message.addressing == AGENT and message.destination != self.id:
+            return True
+        with contextlib.suppress(OSError):  # like a lost frame: the next copy is confirmed
+            self.send(message.source, performative=INFORM, priority=message.priority,
+                      conversation=message.conversation, message=message.message)
+        if (key := (message.source, message.conversation, message.message)) in self._confirmed:
+            return False
+        self._confirmed[key] = None
+        if len(self._confirmed) > CONFIRMED_MAX:
+            self._confirmed.popitem(last=False)
+        return True
 
     def _next(self):
         self._message += 1

@@ -25,7 +25,7 @@ USER_ID = 4747
 STATE = "/var/lib/posthaste"
 SECRET = f"{STATE}/default.secret"
 SECOND = 10**9  # the format counts nanoseconds
-PACKAGES = (*OWN_PACKAGES, "posthaste-gate", "posthaste-link", "libposthaste1")
+PACKAGES = (*OWN_PACKAGES, "posthaste-gate", "posthaste-link", "libposthaste2")
 AUTHORITIES = "etc/ssl/certs/ca-certificates.crt"
 # The libraries that these load are added. DPDK finds its drivers only at run time, and so does
 # libposthaste with OpenSSL and libwslay.

@@ -24,7 +24,7 @@ OUTPUT = ROOT / "build-packages"
 RELEASE_BUILD = ROOT / "build-release"
 CLIENT = ROOT / "tools/client"
 RELEASE: str = runpy.run_path(str(CLIENT / "posthaste/version.py"))["VERSION"]
-LIBRARY = f"tools/client/c/libposthaste.so.{RELEASE}"
+LIBRARY = "tools/client/c/libposthaste.so.2"
 PROGRAMS = ("controlplane/posthaste", "tools/posthastectl", "tools/gate/posthaste-gate",
             "tools/link/posthaste-link")
 TARGETS = (*PROGRAMS, LIBRARY)

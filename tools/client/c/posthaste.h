@@ -62,7 +62,9 @@ typedef enum ph_error {
     PH_PENDING = 114,       /* the next part of a reply has not arrived yet */
     PH_LIMITED_NO_ANSWER = 115, /* rate-limited until timeout; the message may have arrived */
     PH_REVOKED = 116,           /* a changed access rule has ended a request that had arrived */
-    PH_GATE_REFUSED = 117       /* no connection to a WebSocket gate, e.g. a bad certificate */
+    PH_GATE_REFUSED = 117,      /* no connection to a WebSocket gate, e.g. a bad certificate */
+    PH_INCOMPLETE = 118,        /* the router may not know all providers; nothing was delivered */
+    PH_INCOMPLETE_SEARCH = 119  /* the same, but one of them may have the message */
 } ph_error;
 
 /* Returns false if no application has received the message, so that a retry is safe. */
@@ -84,14 +86,15 @@ typedef struct ph_address {
  * the address return PH_INVALID. */
 ph_address ph_to(const char* agent_or_capability);
 ph_address ph_to_agent(ph_id agent);
-/* Pub/sub: addresses all providers of a capability. Send with PH_ONCE.
+/* Pub/sub: addresses all subscribers and providers of a name. See ph_publish(), or send with
+ * PH_ONCE.
  *
  * Each provider is a subscriber. A publisher's messages to one capability arrive once and in order,
  * and lost messages are retransmitted. A slow or paused subscriber catches up from the publisher's
  * 16 MiB history. When the history is full, the publisher blocks. After 2 s it stops waiting for a
  * subscriber that is silent or delays the others, and that subscriber may miss messages.
  * ph_missed() counts these messages and those that a policy drops, but not those published before
- * the agent offered the capability. */
+ * the agent subscribed. */
 ph_address ph_to_all(const char* capability);
 
 /* How routers choose among the providers of a capability. */
@@ -137,16 +140,22 @@ typedef struct ph_header {
  * closed, has no handler, or has removed the request from its queue. */
 #define PH_UNBEGUN_HEADER "unbegun"
 
-/* When to retry a request at another provider, although the first one may have started it. */
+/* When to retry a request at another provider, although the first one may have started it. With any
+ * value, a request that has certainly not started may move to another provider. */
 typedef enum ph_repeat {
-    PH_IF_GONE, /* if the provider has exited or restarted; the default */
+    /* Never. The call ends with PH_GONE or PH_INCOMPLETE_SEARCH: the request may have run. */
+    PH_REPEAT_DEFAULT,
+    /* Never, even with providers that lack duplicate detection, redirecting policies or duplicated
+     * frames. A probe selects the provider first, which costs a round trip. */
     PH_NEVER,
-    PH_IF_SILENT,            /* also if the provider is silent for 2 s */
+    PH_IF_SILENT,            /* like PH_IF_GONE, and also if the provider is silent for 2 s */
+    PH_IF_GONE,              /* if the provider has exited or restarted */
     PH_REPEAT_RANGE = 0xffff /* not an option; reserves the values of ph_repeat_up_to() */
 } ph_repeat;
 
-/* By default a request is retried at up to two further providers, and then ends with PH_GONE. This
- * function returns `when` with another limit: `providers` further providers, at most 254. */
+/* PH_IF_GONE and PH_IF_SILENT retry at up to two further providers; the call then ends with
+ * PH_GONE. This function returns `when` with another limit: `providers` further providers, at most
+ * 254. PH_REPEAT_DEFAULT then means PH_IF_GONE. */
 ph_repeat ph_repeat_up_to(ph_repeat when, unsigned providers);
 
 /* Options of one request or message. */
@@ -172,7 +181,8 @@ typedef struct ph_options {
     ph_id id;         /* all zero: the id of the key file, or else a new one */
     const char* name; /* the agent's name, shown to operators */
     /* The offers, ending with NULL. Each is NAME, NAME@PRIORITY, NAME*WEIGHT or both, with numbers
-     * up to 1000; or a pattern of names with the wildcards *, **, ? and [ ]. */
+     * up to 1000; or a pattern of names with the wildcards *, **, ? and [ ]. +NAME or +PATTERN is a
+     * subscription: see ph_subscribe(). */
     const char* const* capabilities;
     uint32_t lease_ms; /* registration lease, renewed by heartbeats; 0: the router's default */
     uint16_t port;     /* the routers' UDP port; 0: 4747 */
@@ -190,10 +200,11 @@ typedef struct ph_identity {
     const char* secret_file;
     /* Callback for diagnostics. It gets the cause of PH_IDENTITY, the router's reason when it
      * refuses or ends the registration, why there is no connection to a gate (PH_GATE_REFUSED, or
-     * PH_NO_ANSWER if that may pass), how many messages ph_end() has not delivered, that ph_leave()
+     * PH_NO_ANSWER if that may pass), which messages have failed or stay unread, that ph_leave()
      * has left requests unserved, that queued requests keep missing their deadlines, that the agent
      * waits for its UDP port or that a closed agent stays registered at a busy router (PH_FAILED),
-     * and PH_CONFLICT at most once a second. Any thread may call it. It must return soon, and must
+     * why a call has failed with PH_INCOMPLETE or a publisher gets no complete subscriber list, and
+     * PH_CONFLICT at most once a second. Any thread may call it. It must return soon, and must
      * not use the agent. A ph_agent makes one call at a time, with no library lock held.
      * ph_open_as(), ph_end(), ph_finish(), ph_close() and a refused change of offers wait for
      * pending calls. The reason for a final state arrives before the state. Beyond 64 pending
@@ -217,6 +228,8 @@ bool ph_wants_reply(const ph_message* message);
 /* The name of the capability that a received message was sent to, even if the agent offers that
  * name through a pattern. Empty: the message was sent to the agent's id. Valid until ph_free(). */
 const char* ph_capability(const ph_message* message);
+/* Whether a received message was published, and not sent to this agent alone. */
+bool ph_is_publication(const ph_message* message);
 /* For a pub/sub message: how many messages of the same sender to this capability were missed right
  * before this one. */
 uint64_t ph_missed(const ph_message* message);
@@ -236,9 +249,18 @@ enum { PH_TRACEPARENT_BYTES = 56 };
  * `text` is empty. */
 bool ph_traceparent(const ph_message* message, char text[PH_TRACEPARENT_BYTES]);
 
+/* How a one-way message is delivered. ph_flush() and ph_finish() report the failures of the first
+ * two kinds, which are the acknowledged messages. */
 typedef enum ph_flags {
+    /* At most once: retransmits the message until the receiver acknowledges it. If it may have
+     * arrived, it goes to no other process. ph_identity.notify is also told of failures. */
     PH_ONCE = 0,
-    PH_ACKNOWLEDGE = 1 /* retransmits the message until the receiver acknowledges it */
+    /* Like PH_ONCE, but if the receiver exits or restarts before its ACK has arrived, another
+     * process gets the message too. */
+    PH_ACKNOWLEDGE = 1,
+    /* A bare datagram, which may be lost without notice; for receivers that send no ACKs. A message
+     * with headers, or one that exceeds a frame, is still sent like PH_ONCE. */
+    PH_UNACKNOWLEDGED = 2
 } ph_flags;
 
 typedef enum ph_state {
@@ -296,7 +318,9 @@ ph_error ph_finish(ph_agent* agent, int timeout_ms, ph_undelivered* undelivered,
  * s without any. If messages are lost, it tells ph_identity.notify, or else standard error. */
 void ph_end(ph_agent* agent);
 /* Calls ph_end() and deletes the agent. No other thread may use it any more; if some do, call
- * ph_end() and wait for them first. */
+ * ph_end() and wait for them first. If ph_agent_unread() is not 0, those messages are dropped, and
+ * ph_identity.notify (PH_CLOSED) or else standard error gets their number. ph_leave() serves
+ * them. */
 void ph_close(ph_agent* agent);
 /* Handles one message, which the library frees afterwards. */
 typedef void ph_serve(void* context, ph_agent* agent, const ph_message* message);
@@ -320,8 +344,12 @@ ph_error ph_request(ph_agent* agent,
                     int timeout_ms,
                     ph_message** answer);
 /* Sends a message of up to 10 MiB that expects no reply. Waits while 4 MiB are in flight to this
- * destination, or 64 MiB in total. */
+ * destination, or 64 MiB in total. PH_OK means only that the library has accepted the message. If
+ * it fails later, ph_flush() or ph_finish() returns the error. With PH_ONCE, ph_identity.notify or
+ * else standard error is told too, at most once a second. */
 ph_error ph_send(ph_agent* agent, ph_address to, const void* data, size_t bytes, ph_flags flags);
+/* Publishes to all subscribers of a topic: ph_send() to ph_to_all(topic), with PH_ONCE. */
+ph_error ph_publish(ph_agent* agent, const char* topic, const void* data, size_t bytes);
 /* Like ph_request() and ph_send(), with a W3C trace context, "00-TRACE-PARENT-FLAGS"; NULL or
  * empty: none. If it is sampled, `posthastectl trace` follows the message over all routers.
  * PH_INVALID: malformed. */
@@ -423,7 +451,8 @@ ph_error ph_gather_with_priority(ph_agent* agent,
 void ph_free_gathered(ph_gathered* results, size_t count); /* also frees the replies */
 /* Waits until acknowledged messages and pub/sub messages have arrived. Returns the first error
  * since the previous call. Like ph_finish(), it returns PH_NO_ANSWER if a live subscriber has not
- * confirmed a pub/sub message. */
+ * confirmed a pub/sub message, PH_TOO_LARGE if a router has skipped subscribers, and PH_FORBIDDEN
+ * if every subscriber rejects this agent's tenant, which may not offer the topic itself. */
 ph_error ph_flush(ph_agent* agent, int timeout_ms);
 /* Returns the next message, which the caller must free. A timeout of -1 waits forever. NULL: errno
  * is ETIMEDOUT if none arrived in time, EINTR after a signal, or ESHUTDOWN if the agent is closed
@@ -442,11 +471,15 @@ ph_error ph_set_slots(ph_agent* agent, unsigned slots);
  * "overloaded" and PH_UNBEGUN_HEADER. Other messages stay. 0 or -1: no limit, the default. An
  * application that waits on ph_fd() without ph_set_slots() always gets its last queued message. */
 ph_error ph_set_queue_timeout(ph_agent* agent, int timeout_ms);
+/* How many one-way messages and publications the agent has acknowledged to their senders, and
+ * ph_receive() has not returned yet. After ph_end() or ph_finish(), no more are added. */
+size_t ph_agent_unread(ph_agent* agent);
 /* How many pub/sub messages the agent has missed, including gaps that ph_missed() cannot report yet
  * because no later message has arrived. */
 uint64_t ph_agent_missed(ph_agent* agent);
 /* How often the agent has been unreachable for so long that publishers may have presumed it dead.
- * After each such outage it may lack pub/sub messages that ph_agent_missed() does not count. */
+ * After each such outage it may lack pub/sub messages that ph_agent_missed() does not count. The
+ * count after ph_end() or ph_finish() includes an outage that was still in progress. */
 uint64_t ph_agent_outages(ph_agent* agent);
 /* Replies to a request. ph_reply_with() adds headers, which may be NULL. */
 ph_error ph_reply(ph_agent* agent, const ph_message* request, const void* data, size_t bytes);
@@ -491,6 +524,13 @@ ph_error ph_offer(ph_agent* agent, const char* capability, int timeout_ms);
  * arrived are kept; later ones go to other providers. PH_UNKNOWN_CAPABILITY: the agent has no such
  * offer. */
 ph_error ph_withdraw(ph_agent* agent, const char* capability, int timeout_ms);
+/* Subscribes to a topic, which is a name or a pattern, and waits like ph_offer(). ph_receive() then
+ * returns its publications. The agent gets no other message for the topic, and is not listed as its
+ * provider, unless it also offers that name. Access rules and quotas count a subscription as an
+ * offer. */
+ph_error ph_subscribe(ph_agent* agent, const char* topic, int timeout_ms);
+/* Like ph_withdraw(), for a subscription. An offer of the same name stays. */
+ph_error ph_unsubscribe(ph_agent* agent, const char* topic, int timeout_ms);
 /* Stops accepting new conversations. Waits until the router has acknowledged this, and messages in
  * flight have arrived or failed. Open conversations continue: receive their messages and reply,
  * then close. */
@@ -504,7 +544,8 @@ ph_error ph_hand_over(ph_agent* agent, int timeout_ms);
 /* Sets the load (0 to 1000) and the queue length that heartbeats report, for PH_LEAST_LOADED.
  * Before the first call, both are the number of requests that have arrived and are not freed. */
 ph_error ph_set_load(ph_agent* agent, unsigned per_mille, uint32_t queued);
-/* Lists the providers that may get messages for a name now. Release the array with free(). */
+/* Lists the providers that may get messages for a name now. Release the array with free(). Waits
+ * while the router may not know them all, and fails with PH_INCOMPLETE if that lasts. */
 ph_error ph_providers(ph_agent* agent,
                       const char* capability,
                       int timeout_ms,
@@ -706,6 +747,8 @@ void ph_core_set_queue_timeout(ph_core* core, uint64_t timeout);
 ph_error ph_core_set_load(ph_core* core, unsigned per_mille, uint32_t queued);
 /* Returns a ticket like ph_core_request(). The data of the reply are an array of ph_provider. */
 uint64_t ph_core_providers(ph_core* core, const char* capability, uint64_t timeout, uint64_t now);
+/* The same, but does not wait for a complete list: a partial one comes with PH_INCOMPLETE. */
+uint64_t ph_core_known_providers(ph_core* core, const char* name, uint64_t timeout, uint64_t now);
 /* See ph_tenant_of(). Returns a ticket like ph_core_request(). The data of the reply are the
  * tenant's name, without a NUL. */
 uint64_t ph_core_tenant_of(ph_core* core, ph_id of, uint64_t timeout, uint64_t now);
@@ -717,7 +760,10 @@ uint64_t ph_core_outages(const ph_core* core);
  * pub/sub messages not sent yet. It is also nonzero while a subscriber has yet to confirm pub/sub
  * messages. The ACK of a quick reply may take a second. */
 size_t ph_core_unreported(const ph_core* core);
-/* Returns the first error of an acknowledged message (see PH_ACKNOWLEDGE) or a pub/sub message
+/* How many one-way messages the core has acknowledged to their senders, and ph_core_event() has not
+ * returned yet. */
+size_t ph_core_unread(const ph_core* core);
+/* Returns the first error of an acknowledged message (see ph_flags) or a pub/sub message
  * since the last call. PH_OK: there was none. */
 ph_error ph_core_failure(ph_core* core);
 /* Deregisters. The event PH_ENDED follows. */

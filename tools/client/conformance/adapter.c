@@ -37,6 +37,8 @@ static void call(ph_agent* agent, const char* words) {
         context.repeat = PH_NEVER;
     } else if (strcmp(how, "if-silent") == 0) {
         context.repeat = PH_IF_SILENT;
+    } else if (strcmp(how, "if-gone") == 0) {
+        context.repeat = PH_IF_GONE;
     }
     const ph_address address =
         strcmp(how, "weighted") == 0 ? ph_to_any(to, PH_WEIGHTED) : ph_to(to);
@@ -91,6 +93,10 @@ static void obey_and_show(ph_agent* agent, const char* text) {
         show_outcome(ph_send_in(agent, ph_to(name), data, count, &context, PH_ACKNOWLEDGE),
                      "posted");
         free(data);
+    } else if (sscanf(text, "plain %100s %u", name, &count) == 2) {
+        void* const data = calloc(count + 1, 1);
+        show_outcome(ph_send(agent, ph_to(name), data, count, PH_ONCE), "posted");
+        free(data);
     } else if (strcmp(text, "flush") == 0) {
         show_outcome(ph_flush(agent, LONG_MS), "delivered");
     } else if (sscanf(text, "burst %100s %u", name, &count) == 2) {
@@ -100,11 +106,15 @@ static void obey_and_show(ph_agent* agent, const char* text) {
         }
         show_outcome(ph_flush(agent, LONG_MS), "delivered");
     } else if (sscanf(text, "once %100s", name) == 1) {
-        ph_send(agent, ph_to(name), "once", 4, PH_ONCE);
+        ph_send(agent, ph_to(name), "once", 4, PH_UNACKNOWLEDGED);
     } else if (sscanf(text, "offer %100s", name) == 1) {
         show_outcome(ph_offer(agent, name, LONG_MS), "changed");
     } else if (sscanf(text, "withdraw %100s", name) == 1) {
         show_outcome(ph_withdraw(agent, name, LONG_MS), "changed");
+    } else if (sscanf(text, "subscribe %100s", name) == 1) {
+        show_outcome(ph_subscribe(agent, name, LONG_MS), "changed");
+    } else if (sscanf(text, "unsubscribe %100s", name) == 1) {
+        show_outcome(ph_unsubscribe(agent, name, LONG_MS), "changed");
     } else if (strcmp(text, "drain") == 0) {
         show_outcome(ph_drain(agent, LONG_MS), "drained");
     } else if (strcmp(text, "hand-over") == 0) {
@@ -196,7 +206,9 @@ int main(int count, char** words) {
             break;
         }
         const char* const capability = ph_capability(message);
-        if (capability[0] != '\0' && strcmp(capability, kCapabilities[0]) != 0) {
+        if (ph_is_publication(message)) {
+            show_message("published", message);
+        } else if (capability[0] != '\0' && strcmp(capability, kCapabilities[0]) != 0) {
             work(agent, message);
         } else if (ph_wants_reply(message)) {
             ph_reply(agent, message, message->data, message->bytes);

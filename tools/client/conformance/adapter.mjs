@@ -4,13 +4,13 @@
 import { pathToFileURL } from "node:url";
 
 const [folder, routers, port] = process.argv.slice(2);
-const { Agent, Closed, Failed, PosthasteError, Refused } =
+const { Agent, Closed, Failed, PosthasteError, Refused, Undelivered } =
   await import(pathToFileURL(`${folder}/dist/node.js`));
 
 const show = (...words) => console.log(words.join(" "));
 const zeros = (count) => new Uint8Array(Number(count));
 const conversationOf = (number) => BigInt(number) || undefined;
-const posts = [];
+const posts = [], subscriptions = new Map();
 let order; // the suite expects a program that does one thing at a time
 
 async function work(request) {
@@ -37,6 +37,7 @@ async function work(request) {
 
 async function flush() {
   while (posts.length !== 0) await posts.shift().arrived;
+  await agent.flush();
   show("delivered");
 }
 
@@ -48,7 +49,7 @@ const shownOrders = {
       conversation: conversationOf(conversation),
       strategy: how === "weighted" ? how : "sticky",
       headers: how === "headers" ? { key: "value" } : undefined,
-      repeat: how === "never" || how === "if-silent" ? how : "if-gone",
+      repeat: ["if-gone", "never", "if-silent"].includes(how) ? how : undefined,
     });
     show("answer", answer.text(), answer.headers.key ?? "");
   },
@@ -70,7 +71,14 @@ const shownOrders = {
     for (let i = 0; i < Number(count); ++i) posts.push(await agent.post(to, zeros(10)));
     await flush();
   },
-  once: (to) => agent.send(to, "once"),
+  once: (to) => agent.send(to, "once", { acknowledge: false }),
+  plain: (to, bytes) => agent.send(to, zeros(bytes)).then(() => show("posted")),
+  async subscribe(name) {
+    const take = (message) => show("published", message.text());
+    subscriptions.set(name, await agent.subscribe(name, take).catch(() => {}));
+    show("changed");
+  },
+  unsubscribe: (name) => subscriptions.get(name).close().then(() => show("changed")),
   offer: (name) => agent.serve(name, work).catch(() => {}).then(() => show("changed")),
   withdraw: (name) => agent.withdraw(name).then(() => show("changed")),
   drain: () => agent.drain().then(() => show("drained")),
@@ -94,8 +102,10 @@ async function obey(source, word, ...rest) {
       await shownOrders[word]?.(...rest);
     } catch (error) {
       if (!(error instanceof PosthasteError)) throw error;
+      const causes = error instanceof Undelivered ? error.messages.map((m) => m.error) : [error];
       if (error instanceof Failed) show("failed", error.message);
-      else show(error.delivered === false ? "not delivered" : "not known");
+      else if (causes.every(({ delivered }) => delivered === false)) show("not delivered");
+      else show("not known");
     }
   }
 }

@@ -5,11 +5,13 @@ import contextlib
 import os
 import pathlib
 import sys
+import threading
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import posthaste  # noqa: E402
 
 posts: list[posthaste.blocking.Outcome] = []
+subscriptions: dict[str, posthaste.blocking.Subscription] = {}
 
 
 def show(*words: object) -> None:
@@ -22,7 +24,7 @@ def call(agent: posthaste.blocking.Agent, to: str, size: str, ms: str, conversat
                            conversation=int(conversation) or None,
                            strategy="weighted" if how == "weighted" else "sticky",
                            headers={"key": "value"} if how == "headers" else None,
-                           repeat=how if how in ("never", "if-silent") else "if-gone")
+                           repeat=how if how in ("if-gone", "never", "if-silent") else None)
     show("answer", answer.data.decode(), answer.headers.get("key", ""))
 
 
@@ -40,6 +42,16 @@ def stream(agent: posthaste.blocking.Agent, to: str, limit: str) -> None:
     show("closed")
 
 
+def subscribe(agent: posthaste.blocking.Agent, topic: str) -> None:
+    def listen() -> None:
+        for message in subscription:
+            show("published", message.data.decode())
+
+    subscriptions[topic] = subscription = agent.subscribe(topic)
+    threading.Thread(target=listen, daemon=True).start()
+    agent.flush()
+
+
 def obey_and_show(agent: posthaste.blocking.Agent, word: str, rest: list[str]) -> None:
     if word == "note":
         show("note", rest[0])
@@ -50,21 +62,31 @@ def obey_and_show(agent: posthaste.blocking.Agent, word: str, rest: list[str]) -
     elif word == "post":
         posts.append(agent.post(rest[0], bytes(int(rest[1])), conversation=int(rest[2]) or None))
         show("posted")
+    elif word == "plain":
+        agent.send(rest[0], bytes(int(rest[1])))
+        show("posted")
     elif word == "flush":
         while posts:
             posts.pop(0).result()
+        agent.flush()
         show("delivered")
     elif word == "burst":
         for posted in [agent.post(rest[0], bytes(10)) for _ in range(int(rest[1]))]:
             posted.result()
         show("delivered")
     elif word == "once":
-        agent.send(rest[0], b"once")
+        agent.send(rest[0], b"once", acknowledge=False)
     elif word == "offer":
         agent.serve(rest[0], lambda message: message.data)
         show("changed")
     elif word == "withdraw":
         agent.withdraw(rest[0])
+        show("changed")
+    elif word == "subscribe":
+        subscribe(agent, rest[0])
+        show("changed")
+    elif word == "unsubscribe":
+        subscriptions.pop(rest[0]).close()
         show("changed")
     elif word in ("drain", "hand-over"):
         agent.drain(handover=word == "hand-over")

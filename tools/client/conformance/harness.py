@@ -173,8 +173,9 @@ class Bench:
         self.send(frame)
         return frame
 
-    def report(self, frame: Frame, state: int = TAKEN, details: bytes = b"") -> None:
+    def report(self, frame: Frame, state: int = TAKEN, details: bytes = b"",
+               by: bytes = PEER) -> None:
         """The other agent's ACK, if the frame asks for one."""
         if frame.flags & (ACKNOWLEDGE | FRAGMENT):
             entry = ack_entry(frame, state, taken_details(frame) if state == TAKEN else details)
-            self.send(Frame(MESSAGE, 0, 0, ACK_FLAGS, frame.source, PEER, INCARNATION, data=entry))
+            self.send(Frame(MESSAGE, 0, 0, ACK_FLAGS, frame.source, by, INCARNATION, data=entry))

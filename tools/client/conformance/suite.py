@@ -36,7 +36,8 @@ THREADS = 6  # the scenarios mostly wait for the client's timers
 
 for topic in ("registration", "identity", "sending", "errors", "providers", "calling", "answering",
               "receiving", "congestion", "waits", "reports", "limits", "routers", "moves",
-              "raw_frames", "packs", "policies", "pool_caller", "pool_provider"):
+              "raw_frames", "packs", "policies", "pool_caller", "pool_provider",
+              "at_most_once", "subscriptions"):
     importlib.import_module(f"scenarios.{topic}")
 
 

@@ -161,7 +161,7 @@ def package() -> pathlib.Path:
         copy_project(folder)
         (folder / "src/core.wasm.gz").write_bytes(compressed(module))
         names = ", ".join(bundle(folder, "browser", "dist/browser.js", "--format=esm", "--minify",
-                                 "--keep-names", "--target=es2022"))
+                                 "--target=es2022"))
         # Without import(), an application's bundler does not look for the optional dependencies.
         bundle(folder, "node", "dist/node.cjs", "--format=cjs", f"--target=node{npm.NODE_MAJOR}",
                "--supported:dynamic-import=false",

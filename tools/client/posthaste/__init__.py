@@ -18,17 +18,19 @@ built without a sanitizer. If there is none, creating an agent raises ImportErro
 OpenSSL's libcrypto 3 is optional and is loaded at run time. Without it, an agent has no key, and
 cannot use a key file or a secret file."""
 from . import blocking, crypto, version
-from .agent import Agent
+from .agent import Agent, Subscription
 from .errors import (
-    Closed, Failed, Forbidden, GateRefused, Gone, IdentityError, IdInUse, NoAnswer, NoProvider,
-    PosthasteError, RateLimited, Refused, TooLarge, Undelivered, UnknownAgent, Unsupported)
+    Closed, Failed, Forbidden, GateRefused, Gone, IdentityError, IdInUse, Incomplete, NoAnswer,
+    NoProvider, PosthasteError, RateLimited, Refused, TooLarge, Undelivered, UnknownAgent,
+    Unsent, Unsupported)
 from .identity import key_id
 from .message import Message, Missed
 from .queries import Provider
 from .tracing import new_traceparent
 
 __all__ = ["Agent", "Closed", "Failed", "Forbidden", "GateRefused", "Gone", "IdInUse",
-           "IdentityError", "Message", "Missed", "NoAnswer", "NoProvider", "PosthasteError",
-           "Provider", "RateLimited", "Refused", "TooLarge", "Undelivered", "UnknownAgent",
-           "Unsupported", "blocking", "crypto", "key_id", "new_traceparent"]
+           "IdentityError", "Incomplete", "Message", "Missed", "NoAnswer", "NoProvider",
+           "PosthasteError", "Provider", "RateLimited", "Refused", "Subscription", "TooLarge",
+           "Undelivered", "UnknownAgent", "Unsent", "Unsupported", "blocking", "crypto", "key_id",
+           "new_traceparent"]
 __version__ = version.VERSION

@@ -81,9 +81,18 @@ def offer_name(text: str) -> str:
                      "with * ** ? and [ ]")
 
 
+def subscription_offer(topic: str) -> str:
+    """The text of the offer that subscribes to a name or pattern. Raises ValueError."""
+    if offer_name(topic) != topic:
+        raise ValueError(f"{plain(topic)!r}: a subscription has no priority or weight")
+    return native.SUBSCRIPTION + plain(topic)
+
+
 def is_pattern(name: str) -> bool:
     return not set(name).isdisjoint("*?[")
 
 
-def matches(pattern: str, name: str) -> bool:
-    return bool(native.functions().matches(pattern.encode(), name.encode()))
+def covers(offered: str, name: str) -> bool:
+    """Whether an offered name or pattern applies to the name."""
+    return offered == name or \
+        is_pattern(offered) and bool(native.functions().matches(offered.encode(), name.encode()))

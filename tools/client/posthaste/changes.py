@@ -61,11 +61,12 @@ class Changes:
             if change.verb == native.WITHDRAW:
                 self._accepted.pop(change.name, None)
             elif change.offer is not None and refused:
-                self._undo(change.name, change.offer)
+                self._undo(change.name, change.offer, error)
             elif change.offer is not None:
                 self._accepted[change.name] = change.offer
         if refused and error is not None:
-            names = ", ".join(sorted({change.text for change in refused}))
+            names = ", ".join(sorted({change.text.removeprefix(native.SUBSCRIPTION)
+                                      for change in refused}))
             self._connection.callbacks.call(log.error, "the router refuses %s: %s", names,
                                             str(error))
             concerning(error, names)
@@ -76,10 +77,10 @@ class Changes:
                             None if refused else error)
         return bool(refused)
 
-    def _undo(self, name: str, offer: Offer) -> None:
+    def _undo(self, name: str, offer: Offer, error: PosthasteError | None) -> None:
         if self._offers.offered.get(name) is not offer:
             return  # a later change has replaced it
         if name in self._accepted:
             self._offers.add(name, self._accepted[name])
         else:
-            self._offers.withdraw(name)
+            self._offers.withdraw(name, error)

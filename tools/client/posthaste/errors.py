@@ -57,8 +57,8 @@ class NoAnswer(PosthasteError, TimeoutError):
 
 class Gone(NoAnswer):
     """The destination has exited or restarted, or a content policy that drops the message was
-    loaded while it was in flight. An earlier copy may have arrived. `code` is the router's error
-    code."""
+    loaded while it was in flight. The outcome is unknown: a request may or may not have run. `code`
+    is the router's error code."""
 
     code = 0
 
@@ -70,6 +70,13 @@ class RateLimited(NoAnswer):
     REASON = "rate-limited by the router"
     name = "rate-limited"
     code = ERROR_NAMES.index(name)
+
+
+class Incomplete(NoAnswer):
+    """The router may not know all providers of the name. The text gives the cause.
+
+    A call waits until its timeout for the cause to end, unless the cause is a full table.
+    `delivered` is None after flush() or close(), and if a provider may have the message."""
 
 
 class Failed(PosthasteError):
@@ -103,18 +110,22 @@ class Closed(PosthasteError):
 
 
 class Unsent(NamedTuple):
-    """A message whose delivery is unconfirmed, with the cause."""
+    """A message whose delivery is unconfirmed, with the cause. After send(), `to` is a name, or a
+    UUID even if the id was given as text."""
     to: uuid.UUID | str
     data: bytes
     error: PosthasteError
 
 
 class Undelivered(PosthasteError):
-    """The agent has closed, but the delivery of `messages`, a list of Unsent, is unconfirmed."""
+    """flush() or close() has found `count` messages that may not have arrived. `messages` lists
+    them as Unsent. Of those that failed before close() began, it has at most the first 1,000, or
+    16 MiB."""
 
-    def __init__(self, text: str, messages: Sequence[Unsent] = ()) -> None:
+    def __init__(self, text: str, messages: Sequence[Unsent] = (), count: int = 0) -> None:
         super().__init__(text)
         self.messages = [*messages]
+        self.count = max(count, len(self.messages))
 
 
 class IdentityError(PosthasteError):
@@ -159,12 +170,14 @@ class NoProvider(Refused):
 
 
 class TooLarge(Refused):
-    """The message exceeds the receiver's size limit."""
+    """The message exceeds the receiver's size limit. After flush(), a topic has more subscribers
+    than a router's fan-out limit, and `delivered` is None."""
 
 
 class Forbidden(Refused):
     """An authorization rule denies messages from this agent's tenant to the receiver's. A rule
-    change also fails requests that have already arrived; `delivered` is then None."""
+    change also fails requests that have already arrived; `delivered` is then None. flush() raises
+    it if every subscriber rejects a publisher whose tenant may not offer the topic."""
 
 
 CLASSES: dict[str, type[Refused]] = {
@@ -227,7 +240,9 @@ def timeout_reason(cause: int, code: int) -> str:
             "its router cannot be reached", f"the last error was {error_name(code)}",
             "the router does not answer",
             "the provider received the request, which was still queued",
-            "the provider received the request, which was still running")[cause]
+            "the provider received the request, which was still running",
+            "no acknowledgement received; a receiver that sends none needs acknowledge=False",
+            )[cause]
 
 
 def with_parts(error: Error, parts: int) -> Error:
@@ -250,8 +265,13 @@ def exception_of(error: int, text: str, code: int, cause: int) -> PosthasteError
         return refusal(error, text)
     elif error == native.ID_IN_USE:
         return IdInUse(code, text)
+    elif error == native.INCOMPLETE:
+        made = Incomplete(text)
+    elif error == native.INCOMPLETE_SEARCH:
+        made = Incomplete(f"{text}; the message may or may not have run")
     elif error == native.GONE:
-        made = Gone(f"{error_name(code)}, after the message may have arrived")
+        made = Gone(f"{error_name(code)}, after the message may have arrived; "
+                    "it may or may not have run")
         made.code = code
     elif error in (native.NO_ANSWER, native.NOT_DELIVERED):
         made = NoAnswer(timeout_reason(cause, code))

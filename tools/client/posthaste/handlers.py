@@ -32,7 +32,8 @@ class Handlers:
     """`keep` takes the messages that have no handler. `failed` is told of a handler's exception."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, connection: Connection,
-                 threads: int, ordered: bool, losses: Losses, keep: Callable[[Message], None],
+                 slots: int, threads: int, ordered: bool, losses: Losses,
+                 keep: Callable[[Message], None],
                  failed: Callable[[Message, BaseException], None],
                  reply_part: Callable[[Message, bytes], Awaitable[bool]]) -> None:
         self.news = connection.messages[HANDLED]
@@ -46,7 +47,7 @@ class Handlers:
             if threads else None
         self._keep, self._failed, self._reply_part = keep, failed, reply_part
         self._new_context = connection.callbacks.context.copy
-        self._ordered = ordered
+        self._slots, self._ordered = slots, ordered
         # With `ordered`: by conversation whose handler runs, the messages behind it.
         self._queued: dict[bytes, collections.deque[Message]] = {}
 
@@ -78,13 +79,17 @@ class Handlers:
             return
         news, tasks, new_context, clock = self.news, 0, self._new_context, time.monotonic
         ordered = self._ordered
+        # The core counts a publication once, but it may have several handlers.
+        tasks_max = min(TURN_TASKS, self._slots - len(self.tasks))
         now = clock()
         fresh_until = now + FRESH_SECONDS if just_taken else 0.0
         until = now + (SLICE_SECONDS if self.tasks else TURN_SECONDS)
-        while now <= until and tasks < TURN_TASKS:
+        while now <= until and tasks < tasks_max:
             if not news:
                 if not self._connection.fetch(HANDLED):
-                    return
+                    if not self._connection.has_messages(HANDLED):
+                        return
+                    break
                 fresh_until = now + FRESH_SECONDS
             if (message := news.popleft()).handler is None:
                 self._keep(message)
@@ -92,8 +97,9 @@ class Handlers:
                       self._handle(message, now < fresh_until, new_context())):
                 tasks += 1
             now = clock()
-        self.yielded = True
-        self._loop.call_soon(self._take_more_news)
+        if len(self.tasks) < self._slots:  # else _ended() goes on
+            self.yielded = True
+            self._loop.call_soon(self._take_more_news)
 
     def _pause(self) -> None:
         """The program is ending. Its loop runs again to close the agent, not to begin new work."""

@@ -13,7 +13,7 @@ from typing import IO
 
 from .version import VERSION
 
-NAME = "libposthaste.1.dylib" if sys.platform == "darwin" else "libposthaste.so.1"
+NAME = "libposthaste.2.dylib" if sys.platform == "darwin" else "libposthaste.so.2"
 WSLAY = "libwslay.so.1"  # the WebSocket library for gates; few systems have it, so wheels do
 PACKAGE = os.path.dirname(os.path.realpath(__file__))
 CHECKOUT = PACKAGE.removesuffix("/tools/client/posthaste")  # equals PACKAGE outside a checkout

@@ -139,6 +139,12 @@ class Message:
                 self._answer(native.FAIL, reason.encode(), {CODE_HEADER: code, UNBEGUN_HEADER: ""})
                 self.answered = True
 
+    def _copy(self) -> Message:
+        """Of a publication that has several receivers."""
+        made = object.__new__(Message)
+        made.__dict__.update(self.__dict__, _held=0)
+        return made
+
     def _skip(self) -> None:
         """It was cancelled before its handler started, so it must not count as completed."""
         if self.wants_reply:

@@ -92,7 +92,9 @@ std::expected<void, std::string> Agent::open(const AgentOptions& options, const 
         .notify =
             [](void* self, ph_error what, const char* text) {
                 Agent& agent = *static_cast<Agent*>(self);
-                if (agent.core_ != nullptr && (what == PH_IDENTITY || what == PH_CONFLICT)) {
+                if (what == PH_INCOMPLETE) {
+                    agent.why_incomplete_ = text;
+                } else if (agent.core_ != nullptr && (what == PH_IDENTITY || what == PH_CONFLICT)) {
                     complain(text);  // no event follows
                 } else if (what == PH_GATE_REFUSED || what == PH_NO_ANSWER) {
                     complain(std::string("no connection to ") + text);
@@ -168,25 +170,31 @@ Agent::Ticket Agent::ask(const ph_address& to,
                          std::string_view data,
                          Duration timeout,
                          Answered answered) {
-    return await(
-        ph_core_request(
-            changed_core(), &to, data.data(), data.size(), in_us(timeout), in_us(Clock::now())),
-        std::move(answered));
+    ph_context context{};
+    context.repeat = PH_IF_GONE;  // the link's questions change nothing at a provider
+    return await(ph_core_request_in(changed_core(),
+                                    &to,
+                                    data.data(),
+                                    data.size(),
+                                    &context,
+                                    in_us(timeout),
+                                    in_us(Clock::now())),
+                 std::move(answered));
 }
 
 Agent::Ticket Agent::list_providers(const std::string& capability,
                                     Duration timeout,
                                     Listed listed) {
-    return await(
-        ph_core_providers(changed_core(), capability.c_str(), in_us(timeout), in_us(Clock::now())),
-        [listed = std::move(listed)](ph_error error, const Id&, std::string_view data) {
-            std::vector<ph_provider> providers;
-            for (; error == PH_OK && data.size() >= sizeof(ph_provider);
-                 data.remove_prefix(sizeof(ph_provider))) {
-                std::memcpy(&providers.emplace_back(), data.data(), sizeof(ph_provider));
-            }
-            listed(providers);
-        });
+    return await(ph_core_known_providers(
+                     changed_core(), capability.c_str(), in_us(timeout), in_us(Clock::now())),
+                 [listed = std::move(listed)](ph_error error, const Id&, std::string_view data) {
+                     std::vector<ph_provider> providers;
+                     for (; data.size() >= sizeof(ph_provider);
+                          data.remove_prefix(sizeof(ph_provider))) {
+                         std::memcpy(&providers.emplace_back(), data.data(), sizeof(ph_provider));
+                     }
+                     listed(providers, error);
+                 });
 }
 
 void Agent::forget(Ticket ticket) {

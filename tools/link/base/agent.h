@@ -45,7 +45,7 @@ class Agent {
     using Ticket = std::uint64_t;
     // The data are those of the answer, or the text of a failure.
     using Answered = std::function<void(ph_error, const Id& from, std::string_view data)>;
-    using Listed = std::function<void(const std::vector<ph_provider>&)>;
+    using Listed = std::function<void(const std::vector<ph_provider>&, ph_error)>;
 
     // Each may be left empty.
     struct Events {
@@ -76,12 +76,14 @@ class Agent {
     // The same, or else the name of the error.
     [[nodiscard]] std::string take_reason(ph_error error);
 
+    [[nodiscard]] const std::string& why_incomplete() const { return why_incomplete_; }
+
     ph_error offer(const std::string& capability);
     void withdraw(const std::string& capability);
     void drain();
 
     Ticket ask(const ph_address& to, std::string_view data, Duration timeout, Answered answered);
-    // After an error the list is empty.
+    // With PH_INCOMPLETE the list is partial. After another error it is empty.
     Ticket list_providers(const std::string& capability, Duration timeout, Listed listed);
     void forget(Ticket ticket);
     void reply(const ph_message& request, std::string_view data, bool failed);
@@ -108,6 +110,7 @@ class Agent {
     ph_state state_ = PH_NEW;
     Time registered_at_;
     std::string reason_;
+    std::string why_incomplete_;
 };
 
 }  // namespace posthaste::link

@@ -124,6 +124,7 @@ void Opening::searched(const std::optional<Provider>& only,
         providers_.leave(*only, true);
         return;
     }
+    obstacle_ = obstacle_ && obstacle_->is_doubt ? std::nullopt : obstacle_;
     if (const std::optional<Obstacle>& obstacle = found.error()) {
         obstacle_ = obstacle_ && !tried_.empty() ? obstacle_ : obstacle;
         all_final_ &= obstacle->is_final;

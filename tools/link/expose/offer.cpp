@@ -112,7 +112,7 @@ void Offer::if_replica_serves(Callback callback) {
     context_.agent.list_providers(
         name_.substr(0, name_.find_first_of("@*")),
         3s,
-        [is_other, callback = std::move(callback)](const std::vector<ph_provider>& providers) {
+        [is_other, callback = std::move(callback)](const auto& providers, ph_error) {
             if (std::ranges::any_of(providers, is_other)) {
                 callback();
             }

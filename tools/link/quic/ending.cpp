@@ -44,8 +44,9 @@ std::string refusal_text(ph_error error) {
             return "it is no longer registered; check that its posthaste-link is running and has "
                    "network access";
         case PH_NO_PROVIDER:
-            return "its process has exited (its host reports that the port is closed); start it "
-                   "again";
+            // A gate that is down or a firewall causes the same error as a process that has exited.
+            return "its port or its connection to a gate is closed; check that its posthaste-link "
+                   "and any gate are running, and that no firewall rejects its packets";
         case PH_TOO_LARGE:
             return "the path MTU is too small for QUIC, and it has not answered our fragmented "
                    "packets; upgrade its posthaste-link";

@@ -16,6 +16,7 @@ enum {
 struct losses {
     size_t count;
     ph_error error;
+    bool never_acks;  /* a destination seems to send no ACKs at all */
     struct link kept; /* deliveries that failed during the shutdown */
 };
 
@@ -78,7 +79,8 @@ static ph_error deliver(ph_agent* agent,
                                         : await_despite_signals(agent, FOR_CHANGE, NEVER);
     }
     closing_give_up(agent->core, now_us());
-    *losses = (struct losses){.count = all->lost, .error = all->lost_error};
+    *losses = (struct losses){
+        .count = all->lost, .error = all->lost_error, .never_acks = agent->core->plain.never_acks};
     list_clear(&losses->kept);
     for (struct link* at; (at = list_take(&all->failed)) != NULL;) {
         list_prepend(&losses->kept, at); /* `failed` is newest first, so this reverses it */
@@ -128,25 +130,32 @@ ph_error ph_finish(ph_agent* agent, int timeout_ms, ph_undelivered* undelivered,
 }
 
 static void warn(ph_agent* agent, ph_error error, const char* text) {
-    if (agent->notifier.notify != NULL) {
-        pthread_mutex_lock(&agent->lock);
-        identity_notify(&agent->core->identity, error, "%s", text);
-        notifier_flush(agent);
-        pthread_mutex_unlock(&agent->lock);
-    } else {
-        fprintf(stderr, "posthaste: %s\n", text);
-    }
+    pthread_mutex_lock(&agent->lock);
+    identity_warn(&agent->core->identity, error, "%s", text);
+    notifier_flush(agent);
+    pthread_mutex_unlock(&agent->lock);
 }
 
 static void say_losses(ph_agent* agent, const struct losses* losses) {
-    char text[160];
+    char text[256];
     snprintf(text,
              sizeof text,
-             "the agent was closed, and %zu of its messages %s not acknowledged: %s",
+             "the agent was closed, and %zu of its messages %s not acknowledged: %s%s",
              losses->count,
              losses->count == 1 ? "was" : "were",
-             ph_error_text(losses->error));
+             ph_error_text(losses->error),
+             losses->never_acks ? "; a receiver that sends no ACKs needs PH_UNACKNOWLEDGED" : "");
     warn(agent, losses->error, text);
+}
+
+static void say_unread(ph_agent* agent, size_t count) {
+    char text[128];
+    snprintf(text,
+             sizeof text,
+             "the agent was closed with %zu acknowledged message%s unread",
+             count,
+             count == 1 ? "" : "s");
+    warn(agent, PH_CLOSED, text);
 }
 
 void ph_end(ph_agent* agent) {
@@ -173,6 +182,10 @@ void ph_close(ph_agent* agent) {
         return;
     }
     ph_end(agent);
+    const size_t unread = ph_agent_unread(agent);
+    if (unread != 0) {
+        say_unread(agent, unread);
+    }
     agent_stop(agent);
 }
 

@@ -115,6 +115,20 @@ uint64_t ph_agent_outages(ph_agent* agent) {
     return read_counter(agent, ph_core_outages);
 }
 
+static uint64_t count_unread(const ph_core* core) {
+    return ph_core_unread(core);
+}
+
+size_t ph_agent_unread(ph_agent* agent) {
+    if (agent->transport.forked) {
+        return 0;
+    }
+    pthread_mutex_lock(&agent->taking);
+    const size_t count = count_acknowledged(agent->taken.first) + read_counter(agent, count_unread);
+    pthread_mutex_unlock(&agent->taking);
+    return count;
+}
+
 /* Opens the descriptor of ph_fd() on first use. An agent that never calls ph_fd() thus saves a
  * descriptor, and two system calls per message. */
 static void open_ready(ph_agent* agent) {

@@ -9,22 +9,26 @@ enum { TAKEN_MAX = 2048 };
 
 /* Applies backpressure: waits while too much is in flight to `to`. The caller holds no lock, so
  * other threads continue. Returns PH_OK, or the reason why nothing can be sent. */
-static ph_error prepare_send(ph_agent* agent, const ph_address* to) {
+static ph_error prepare_send(ph_agent* agent, const ph_address* to, ph_flags flags) {
     if (agent->transport.forked) {
         return PH_FORKED;
     }
     ph_error error = PH_OK;
     if (atomic_load_explicit(&agent->full, memory_order_relaxed)) {
         pthread_mutex_lock(&agent->lock);
-        error = await_room(agent, to, NEVER);
+        error = await_room(agent, to, flags, NEVER);
         pthread_mutex_unlock(&agent->lock);
     }
     return is_open(agent) ? error : PH_CLOSED;
 }
 
 ph_error ph_send(ph_agent* agent, ph_address to, const void* data, size_t bytes, ph_flags flags) {
-    const ph_error error = prepare_send(agent, &to);
+    const ph_error error = prepare_send(agent, &to, flags);
     return error != PH_OK ? error : queue_send(agent, &to, data, bytes, flags);
+}
+
+ph_error ph_publish(ph_agent* agent, const char* topic, const void* data, size_t bytes) {
+    return ph_send(agent, ph_to_all(topic), data, bytes, PH_ONCE);
 }
 
 ph_error ph_send_traced(ph_agent* agent,
@@ -42,7 +46,7 @@ ph_error ph_send_in(ph_agent* agent,
                     size_t bytes,
                     const ph_context* context,
                     ph_flags flags) {
-    ph_error error = prepare_send(agent, &to);
+    ph_error error = prepare_send(agent, &to, flags);
     if (error != PH_OK) {
         return error;
     }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Changing the offers, handler slots and load of a ph_agent. */
+/* Changing the offers, subscriptions, handler slots and load of a ph_agent. */
 #include <errno.h>
+#include <stdio.h>
 
 #include "host/agent/agent.h"
 
@@ -42,6 +43,26 @@ ph_error ph_offer(ph_agent* agent, const char* capability, int timeout_ms) {
 
 ph_error ph_withdraw(ph_agent* agent, const char* capability, int timeout_ms) {
     return change(agent, ph_core_withdraw, capability, deadline_in(timeout_ms));
+}
+
+/* A subscription is an offer whose text begins with a plus sign. */
+static ph_error change_subscription(ph_agent* agent,
+                                    change_function* function,
+                                    const char* topic,
+                                    int timeout_ms) {
+    char text[1 + PATTERN_MAX_BYTES + 1];
+    if ((size_t)snprintf(text, sizeof text, "+%s", topic) >= sizeof text) {
+        return PH_INVALID;
+    }
+    return change(agent, function, text, deadline_in(timeout_ms));
+}
+
+ph_error ph_subscribe(ph_agent* agent, const char* topic, int timeout_ms) {
+    return change_subscription(agent, ph_core_offer, topic, timeout_ms);
+}
+
+ph_error ph_unsubscribe(ph_agent* agent, const char* topic, int timeout_ms) {
+    return change_subscription(agent, ph_core_withdraw, topic, timeout_ms);
 }
 
 static ph_error drain(ph_core* core, const char* capability, uint64_t now) {

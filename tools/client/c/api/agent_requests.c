@@ -164,7 +164,7 @@ ph_error ph_request_stream(ph_agent* agent,
     const uint64_t deadline = deadline_in(timeout_ms);
     pthread_mutex_lock(&agent->lock);
     /* The result is ignored: if there is still no room to send, the core queues the request. */
-    await_room(agent, &to, deadline);
+    await_room(agent, &to, PH_ACKNOWLEDGE, deadline);
     const uint64_t now = now_us();
     const uint64_t timeout = deadline != NEVER ? deadline - min_u64(deadline, now) : NEVER;
     *made =

@@ -31,6 +31,9 @@ struct binding_settings {
     /* Each registration raises a RECORD_NOTICE with the error PH_PENDING. The application then
      * passes its current secret to ph_binding_set_secret(). */
     bool renews_secret;
+    /* The id is random and has never been registered, so no earlier process can have had a message
+     * for it. False is always safe. */
+    bool has_new_id;
     const char* secret; /* the secret itself, in place of the file; may be NULL */
 };
 
@@ -55,7 +58,8 @@ enum binding_verb {
     VERB_REQUEST,
     VERB_STREAM,
     VERB_GATHER,
-    /* Unacknowledged. The result is 0, not a ticket, unless the message is large or has headers. */
+    /* Like PH_ONCE, or with CALL_UNACKNOWLEDGED like PH_UNACKNOWLEDGED. The result is 0, not a
+     * ticket; RECORD_LOST reports failures. The timeout restarts with each ACK of the receiver. */
     VERB_SEND,
     VERB_POST,
     VERB_SEND_AWAITED, /* acknowledged; exempt from backpressure, since its caller waits */
@@ -91,11 +95,12 @@ enum binding_verb {
     VERB_OPENING_REFUSAL, /* the result is a router's latest refusal (ph_error), or 0 */
     VERB_REGISTERS,       /* the result is the number of times the agent joined a router */
     VERB_FLUSH,
-    VERB_CLOSE,   /* stops the protocol at once, and closes the socket */
-    VERB_ABANDON, /* like VERB_CLOSE, without a deregister or a state event */
-    VERB_FLUSH_FEEDS,
-    /* Like VERB_ALL_SENT, but waits only for the pub/sub messages sent before VERB_FLUSH_FEEDS. The
-     * result is 1 if the wait has ended although a live subscriber may still lack some. */
+    VERB_CLOSE,       /* stops the protocol at once, and closes the socket */
+    VERB_ABANDON,     /* like VERB_CLOSE, without a deregister or a state event */
+    VERB_FLUSH_FEEDS, /* the result is binding_call.number for VERB_PUBLISHED */
+    /* Like VERB_ALL_SENT, but waits only for the messages of VERB_SEND before VERB_FLUSH_FEEDS.
+     * Take the events afterwards, since RECORD_LOST reports those that are not pub/sub messages.
+     * The result is 0, or the ph_error with which pub/sub messages have failed; see ph_flush(). */
     VERB_PUBLISHED,
     /* Like VERB_DRAIN, and also passes conversations to other providers. binding_call.number is 1
      * if the application runs the requests of a conversation one at a time, and skips those that
@@ -106,6 +111,10 @@ enum binding_verb {
     VERB_SET_SLOTS,
     /* Returns request_progress() of the request whose ticket is in binding_call.number. */
     VERB_PROGRESS,
+    /* Refuses new messages like VERB_BEGIN_CLOSING, but handlers keep their limit and may send. */
+    VERB_REFUSE_NEW,
+    /* The result is the number of acknowledged one-way messages that no batch of events has had. */
+    VERB_UNREAD,
 };
 
 enum {
@@ -113,7 +122,8 @@ enum {
     CALL_WAITS_FOR_PROVIDER = 2,
     /* With VERB_PARTS_ROOM: while the handler waits for room to send a reply part, the application
      * takes no other messages. */
-    CALL_HOLDS_UP = 4
+    CALL_HOLDS_UP = 4,
+    CALL_UNACKNOWLEDGED = 8 /* with VERB_SEND */
 };
 
 /* Flags for ph_binding_events(). TAKE_MESSAGES takes the queued messages for handlers, and
@@ -153,6 +163,11 @@ enum binding_kind {
     /* Reports an undelivered pub/sub message or, at shutdown, an undelivered reply. The record of a
      * reply has no `name`. */
     RECORD_UNSENT,
+    /* Messages of VERB_SEND to one destination have failed; `ticket` is their number. The data hold
+     * each message after its length, which has 4 bytes in network byte order. The other fields are
+     * those of a failed RECORD_ANSWER: the destination is `name`, or else the id in `key`. The
+     * error's text follows binding_extra in place of headers. */
+    RECORD_LOST,
 };
 
 enum {
@@ -160,7 +175,8 @@ enum {
     RECORD_FOR_ID = 2, /* sent to the agent's id and queued for receive calls (FOR_RECEIVE) */
     /* The data are too large for the batch. Pass the record's `start` to ph_binding_long_data(). */
     RECORD_LONG = 4,
-    RECORD_UNDELIVERED = 8, /* of an error: DELIVERED_NO */
+    RECORD_UNDELIVERED = 8,    /* of an error: DELIVERED_NO */
+    RECORD_IS_PUBLICATION = 8, /* of a message: ph_is_publication() */
     /* The message was sent to the agent's id, and its handler was removed while it was queued. */
     RECORD_WITHDRAWN = 16,
     RECORD_DELIVERED = 128, /* of an error: DELIVERED_YES */
@@ -255,10 +271,15 @@ int64_t ph_binding_call(struct binding* binding,
                         const struct binding_call* call,
                         const void* target,
                         const void* data);
-/* Fast path of VERB_SEND, for small messages without options. Returns 1 if the message was
- * accepted, or 2 if in addition delayed output or events await the application (counters.held is
- * 1). Returns 0 if the caller must use ph_binding_call() instead. */
+/* Fast path of VERB_SEND, for small messages without options and with a timeout of 30 s. Returns 1
+ * if the message was accepted, or 2 if in addition delayed output or events await the application
+ * (counters.held is 1). Returns 0 if the caller must use ph_binding_call() instead. */
 int ph_binding_send(struct binding* binding, const ph_address* to, const void* data, int bytes);
+/* The same with CALL_UNACKNOWLEDGED. */
+int ph_binding_send_bare(struct binding* binding,
+                         const ph_address* to,
+                         const void* data,
+                         int bytes);
 /* Keeps a received message charged to its sender's inbox quota after the application has finished
  * the batch of events that contained it. A negative `bytes` releases the charge. If `account` is
  * FOR_HANDLERS, the message also counts as a running handler. */

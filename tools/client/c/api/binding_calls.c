@@ -42,17 +42,20 @@ static int64_t send_message(struct connection* connection,
                             const ph_address* to,
                             struct arguments* given) {
     ph_core* const core = connection->core;
-    if (given->verb != VERB_SEND_AWAITED && !core->ended && !has_room_for(core, to)) {
+    const ph_flags flags = given->verb != VERB_SEND                    ? PH_ACKNOWLEDGE
+                           : (given->flags & CALL_UNACKNOWLEDGED) != 0 ? PH_UNACKNOWLEDGED
+                                                                       : PH_ONCE;
+    core->now = given->now;
+    if (given->verb != VERB_SEND_AWAITED && !core->ended && !has_room_to_send(core, to, flags)) {
         connection_flush(connection, given->now);
-        if (!has_room_for(core, to)) {
+        if (!has_room_to_send(core, to, flags)) {
             return not_now(connection, given->now);
         }
     }
-    struct outgoing message = {.to = to,
-                               .data = given->data,
-                               .bytes = given->bytes,
-                               .acknowledge = given->verb != VERB_SEND};
-    given->call.receipt = given->verb == VERB_SEND_AWAITED ? AWAITED_RECEIPT : RECEIPT;
+    struct outgoing message = outgoing_of(to, given->data, given->bytes, flags);
+    given->call.receipt = given->verb == VERB_SEND   ? NO_RECEIPT
+                          : given->verb == VERB_POST ? RECEIPT
+                                                     : AWAITED_RECEIPT;
     const ph_error error = send_start(core, &message, &given->call, given->now);
     return error != PH_OK ? result_of(error) : (int64_t)message.ticket;
 }
@@ -137,11 +140,19 @@ static int64_t change(ph_core* core, const struct arguments* given) {
 /* Handles the verbs for flushing, closing and agent state. Most also send all delayed output. */
 static int64_t control(struct connection* connection, const struct arguments* given) {
     ph_core* const core = connection->core;
+    int64_t result = 0;
     if (given->verb == VERB_ALL_SENT) {
         feeds_hurry(core, given->now);
         retained_replies_hurry(core, given->now);
     } else if (given->verb == VERB_FLUSH_FEEDS) {
         feeds_hurry(core, given->now);
+        batches_due(core, NEVER, given->now);
+        result = plain_begin_flush(core);
+    } else if (given->verb == VERB_REFUSE_NEW) {
+        core->leaving = true;
+    } else if (given->verb == VERB_UNREAD) {
+        const struct binding* const binding = CONTAINER_OF(connection, struct binding, connection);
+        return (int64_t)(ph_core_unread(core) + count_acknowledged(binding->taken.first));
     } else if (given->verb == VERB_SERVE_ID || given->verb == VERB_LEAVE_ID) {
         core->inbox.serves_id = given->verb == VERB_SERVE_ID;
     } else if (given->verb == VERB_BEGIN_CLOSING) {
@@ -163,10 +174,13 @@ static int64_t control(struct connection* connection, const struct arguments* gi
         connection->counters.held = 1;
     }
     if (given->verb == VERB_PUBLISHED) {
-        return feeds_are_flushing(core) ? not_now(connection, given->now)
-                                        : (int64_t)feeds_take_failure(core);
+        return plain_is_flushing(core, (uint32_t)given->call.context.conversation) ||
+                       feeds_are_flushing(core)
+                   ? not_now(connection, given->now)
+                   : (int64_t)feeds_take_failure(core);
     }
-    return given->verb == VERB_ALL_SENT && !all_sent(core) ? not_now(connection, given->now) : 0;
+    return given->verb == VERB_ALL_SENT && !all_sent(core) ? not_now(connection, given->now)
+                                                           : result;
 }
 
 static int64_t obey(struct connection* connection, struct arguments* given) {
@@ -256,7 +270,8 @@ int64_t ph_binding_call(struct binding* binding,
     return result;
 }
 
-int ph_binding_send(struct binding* binding, const ph_address* to, const void* data, int bytes) {
+static int send_short(
+    struct binding* binding, const ph_address* to, const void* data, int bytes, ph_flags flags) {
     struct connection* const connection = &binding->connection;
     if (connection->transport.forked || may_exceed_mtu(connection->core, (size_t)bytes)) {
         return 0;
@@ -264,13 +279,24 @@ int ph_binding_send(struct binding* binding, const ph_address* to, const void* d
     pthread_mutex_lock(&connection->lock);
     const uint64_t now = now_us();
     const bool is_taken =
-        has_room_for(connection->core, to) &&
-        ph_core_send(connection->core, to, data, (size_t)bytes, PH_ONCE, now) == PH_OK;
+        has_room_to_send(connection->core, to, flags) &&
+        ph_core_send(connection->core, to, data, (size_t)bytes, flags, now) == PH_OK;
     if (is_taken) {
         connection_called(connection, false, now);
     }
     pthread_mutex_unlock(&connection->lock);
     return is_taken ? 1 + (connection->counters.held == 1) : 0;
+}
+
+int ph_binding_send(struct binding* binding, const ph_address* to, const void* data, int bytes) {
+    return send_short(binding, to, data, bytes, PH_ONCE);
+}
+
+int ph_binding_send_bare(struct binding* binding,
+                         const ph_address* to,
+                         const void* data,
+                         int bytes) {
+    return send_short(binding, to, data, bytes, PH_UNACKNOWLEDGED);
 }
 
 void ph_binding_hold(struct binding* binding, const uint8_t* key_bytes, int account, int bytes) {

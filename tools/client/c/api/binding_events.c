@@ -97,12 +97,15 @@ static void add_location(struct event_batch* batch,
     add_name(batch, record, detail->capability);
 }
 
-/* Adds the result of a call. Takes ownership of the event's message. */
+/* Adds the result of a call, or EVENT_LOST. Takes ownership of the event's message. */
 static void add_result(struct event_batch* batch, const struct queued* result) {
     const ph_event* const event = &result->event;
     const bool is_message = event->error == PH_OK || event->error == PH_FAILED;
-    struct binding_record* const record = add_record(
-        batch, event->error == PH_OK && event->message == NULL ? RECORD_DONE : RECORD_ANSWER);
+    struct binding_record* const record =
+        add_record(batch,
+                   event->kind == EVENT_LOST                         ? RECORD_LOST
+                   : event->error == PH_OK && event->message == NULL ? RECORD_DONE
+                                                                     : RECORD_ANSWER);
     record->ticket = event->ticket;
     record->error = (uint16_t)event->error;
     if (event->error != PH_OK) {
@@ -112,9 +115,13 @@ static void add_result(struct event_batch* batch, const struct queued* result) {
         add_location(batch, record, &result->detail);
     }
     if (!is_message) {
-        const struct binding_extra extra = {.code = (uint8_t)result->detail.code,
-                                            .cause = (uint8_t)result->detail.cause};
+        const ph_message* const lost = event->kind == EVENT_LOST ? event->message : NULL;
+        const struct binding_extra extra = {
+            .header_bytes = lost != NULL ? (uint32_t)block_of(lost)->header_bytes : 0,
+            .code = (uint8_t)result->detail.code,
+            .cause = (uint8_t)result->detail.cause};
         record->extra = append(batch, &extra, sizeof extra);
+        append(batch, lost != NULL ? lost->data + lost->bytes : NULL, extra.header_bytes);
     }
     if (event->message != NULL) {
         (is_message ? add_message : add_data)(batch, record, event->message);
@@ -162,7 +169,7 @@ static enum binding_kind kind_of(const ph_event* event) {
 /* Takes ownership of the event's message. */
 static void add_event(struct event_batch* batch, const struct queued* queued) {
     const ph_event* const event = &queued->event;
-    if (event->kind == PH_ANSWER) {
+    if (event->kind == PH_ANSWER || event->kind == EVENT_LOST) {
         add_result(batch, queued);
     } else if (event->kind == PH_STATE || event->kind == PH_CHANGED) {
         add_state(batch, queued);
@@ -195,6 +202,7 @@ static void add_arrival(struct event_batch* batch, ph_message* message) {
     }
     struct binding_record* const record = add_record(batch, RECORD_MESSAGE);
     record->flags = batch->binding->taken_account == FOR_RECEIVE ? RECORD_FOR_ID : 0;
+    record->flags |= block->is_publication ? RECORD_IS_PUBLICATION : 0;
     if (block->was_served && !core->inbox.serves_id && block->capability[0] == 0) {
         record->flags |= RECORD_WITHDRAWN;
     }

@@ -9,8 +9,8 @@
 #include "host/credentials.h"
 #include "host/libcrypto.h"
 
-/* Limit on messages in flight that have a ticket but no call waiting for their result (VERB_POST,
- * and some VERB_SEND). At the limit, has_room_for() applies backpressure, except to destinations
+/* Limit on messages in flight that have a ticket but no call waiting for their result (VERB_POST).
+ * At the limit, has_room_for() applies backpressure, except to destinations
  * with few bytes in flight. */
 enum { POSTS_MAX = 100000 };
 
@@ -121,6 +121,7 @@ void ph_binding_open(const struct binding_settings* settings,
         return;
     }
     core->for_binding = true;
+    core->has_new_id = settings->has_new_id;
     core->inbox.messages_max = settings->messages_max;
     core->inbox.bytes_max = settings->bytes_max;
     core->inbox.handlers_max = settings->handlers_max != 0 ? settings->handlers_max : SIZE_MAX;

@@ -111,10 +111,21 @@ static bool is_pattern(const char* text) {
     return length <= PATTERN_MAX_BYTES && strpbrk(text, "*?[") != NULL;
 }
 
+/* Sets the offer's name or pattern, which must be all of the text. */
+static bool read_name_or_pattern(struct offer* offer, const char* text) {
+    if (is_name(text, strlen(text))) {
+        offer->id = capability_id(text, strlen(text));
+    } else if (!(offer->pattern = is_pattern(text))) {
+        return false;
+    }
+    memcpy(offer->name, text, strlen(text));
+    return true;
+}
+
 bool offer_from_text(struct offer* offer, const char* text) {
     const size_t length = strcspn(text, "@*");
     const char* rest = text + length;
-    *offer = (struct offer){.priority = 50, .weight = 100};
+    *offer = (struct offer){.serves = true, .priority = 50, .weight = 100};
     /* In NAME*5, the '*' introduces a weight; it is not a wildcard. */
     if (is_name(text, length) &&
         (*rest != '*' || (rest[1] != 0 && rest[1 + strspn(rest + 1, "0123456789")] == 0))) {
@@ -123,9 +134,13 @@ bool offer_from_text(struct offer* offer, const char* text) {
         return read_number(&rest, '@', &offer->priority) &&
                read_number(&rest, '*', &offer->weight) && *rest == 0;
     }
-    offer->pattern = is_pattern(text);
-    if (offer->pattern) {
-        memcpy(offer->name, text, strlen(text));
+    return read_name_or_pattern(offer, text);
+}
+
+bool offer_or_subscription_from_text(struct offer* offer, const char* text) {
+    if (text[0] != '+') {
+        return offer_from_text(offer, text);
     }
-    return offer->pattern;
+    *offer = (struct offer){.subscribes = true};
+    return read_name_or_pattern(offer, text + 1);
 }

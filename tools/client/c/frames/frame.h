@@ -87,6 +87,10 @@ enum { UNREACHABLE = 512, UNSETTLED = 1024, ID_TAKEN = 2048, FINAL = 32768 };
  * router's tables may not have converged. */
 enum { COMPLETE = 32768 };
 
+/* Why a router may not know all providers of a name: the value of TLV_CAUSE in an error, and the
+ * performative of a partial list. TABLE_FULL and RESTARTED last; the others pass in seconds. */
+enum { TLV_CAUSE = 62, LAGGING = 3, TABLE_FULL, FAILING_OVER, RESTARTED, CAUSE_UNKNOWN = 255 };
+
 /* Error codes that have no name in posthaste.h. */
 #define MALFORMED ((ph_error)6)
 #define RATE_LIMITED ((ph_error)8)
@@ -126,8 +130,12 @@ enum { ASK = 1, CANCEL, PROBE_BYTES = 9 };
 enum { CLOSING_PING = 1 };
 
 /* Flags of a query for providers. ALL_STATES includes the unavailable ones. POSSIBLE_CHOICES lists
- * only those that the sticky strategy may have chosen for the conversation. */
+ * only those that the sticky strategy may have chosen for the conversation. With
+ * ACCEPTS_PARTIAL, a router that may not know all providers lists those that it knows. BY_ID
+ * asks for pages in id order, so that a change between two pages hides no other provider. */
 enum { ALL_STATES = 1, ONLY_UNAVAILABLE = 4, POSSIBLE_CHOICES = 16 };
+
+enum { ACCEPTS_PARTIAL = 32, BY_ID = 64 };
 
 /* Performatives: the kind of a message, with the codes of the agent standard FIPA00069. */
 enum { FAILURE = 0x07, INFORM = 0x08, PROXY = 0x0e, REQUEST = 0x13 };
@@ -147,6 +155,12 @@ enum { TLV_REJECTED = 12, TLV_BEGIN_AGAIN, TLV_STANDING };
 
 /* The wait in ms before a retry; in the errors rate-limited and overloaded. */
 enum { TLV_RETRY = 51 };
+
+/* The age of a process in ms: in a `register`, in the error for a taken id, and in an ACK frame. */
+enum { TLV_AGE = 52 };
+
+/* In a REPEATED frame: the incarnation of the one process that may accept it nevertheless. */
+enum { TLV_FOR_PROCESS = 78 };
 
 enum { TLV_ORDER = 7, TLV_PART = 8, ORDER_BYTES = 12, PART_BYTES = 12, FRAGMENT_BYTES = 4 };
 
@@ -397,6 +411,8 @@ static inline uint16_t trace_flag(const struct trace* trace) {
 struct offer {
     ph_id id; /* the capability's id; nil for a pattern */
     bool pattern;
+    /* At least one is set. An offer that only subscribes gets nothing but publications. */
+    bool serves, subscribes;
     char name[PATTERN_MAX_BYTES + 1];
     uint16_t priority, weight;
     uint64_t accepted_at; /* when a router first accepted the offer; 0: not yet */
@@ -405,6 +421,8 @@ struct offer {
 bool is_name(const char* name, size_t length);
 /* Parses NAME[@PRIORITY][*WEIGHT] or a pattern. Returns false if the text is malformed. */
 bool offer_from_text(struct offer* offer, const char* text);
+/* The same, but also parses a subscription: +NAME or +PATTERN. */
+bool offer_or_subscription_from_text(struct offer* offer, const char* text);
 
 /* --- pattern.c --- */
 /* Whether a name matches a pattern with the wildcards *, **, ? and [ ]. */
@@ -425,3 +443,7 @@ bool split_headers(ph_message* message, size_t* header_bytes);
 bool time_in(const struct frame* frame, uint8_t type, uint64_t* time);
 /* The datagram size limit in bytes that a too-large error states; DATAGRAM_SMALL if it has none. */
 unsigned error_limit(const struct frame* frame);
+/* The cause that an error or a partial list states; 0 if the frame is neither. */
+uint8_t incomplete_cause(const struct frame* frame);
+/* Explains a cause to people. */
+const char* incomplete_text(uint8_t cause);

@@ -13,6 +13,7 @@
 #include "host/key_files.h"
 #include "host/libcrypto.h"
 #include "protocol/base/identity.h"
+#include "protocol/state/core.h"
 
 static const ph_identity kNoFiles;
 
@@ -157,6 +158,10 @@ ph_core* core_open(const ph_options* options,
         host.context = credentials;
         host.crypto.context = credentials->crypto;
         core = ph_core_new_with(&resolved, &host, routers, now);
+    }
+    if (core != NULL) {
+        core->has_new_id = key == NULL && identity->key_file == NULL &&
+                           (options == NULL || is_nil_id(&options->id));
     }
     wipe(&opened, sizeof opened);
     return core;

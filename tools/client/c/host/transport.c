@@ -203,7 +203,9 @@ static void send_early(void* context) {
 }
 
 static void close_descriptors(struct transport* transport) {
-    close_fd(&transport->previous_port);
+    while (transport->held_count != 0) {
+        close_fd(&transport->held[--transport->held_count].fd);
+    }
     close_fd(&transport->channel[0].fd);
     if (transport->connected) {
         close_fd(&transport->channel[1].fd);
@@ -245,7 +247,6 @@ bool transport_open(struct transport* transport,
                                     .has_poller = with_poller,
                                     .channel = {{.fd = -1}, {.fd = -1}},
                                     .moves = ~0U,
-                                    .previous_port = -1,
                                     .ipv6_bytes = core->deliveries.datagram_bytes,
                                     .empty_at = now};
     process_buffers_hold();

@@ -21,6 +21,14 @@ struct channel {
     unsigned port_changes;        /* channel 0 counts them for a shared socket */
 };
 
+/* An earlier source port, at which a router may still have the agent's session. */
+struct held_port {
+    int fd; /* a bound socket that is never read */
+    uint64_t until;
+};
+
+enum { HELD_PORTS_MAX = 8 };
+
 /* A transport with a poller has two connected UDP sockets; connecting saves the kernel a route
  * lookup per datagram. One socket is for the router at which the agent is registered, and one for
  * the router that it tries next. Both are read, so that messages which the old router still
@@ -46,8 +54,8 @@ struct transport {
      * changed its source port. Trying another router while still registered
      * (registration.is_checking) does not count. */
     unsigned moves_on_port;
-    int previous_port; /* socket that keeps the previous source port bound; -1: none */
-    uint64_t previous_until;
+    struct held_port held[HELD_PORTS_MAX]; /* the oldest first */
+    unsigned held_count;
     bool mtu_is_stale;
     struct gso_state gso; /* GSO state of the path to the current router */
     struct link_speed speed;

@@ -2,6 +2,7 @@
 /* Points a transport's sockets at the chosen routers, changes their source ports, and finds this
  * host's MTU towards the router. */
 #include <errno.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "host/addresses.h"
@@ -14,26 +15,37 @@ enum { IPV4_UDP = 28, IPV6_UDP = 48 }; /* bytes of the IP and UDP headers */
 
 enum { JUMBO_MTU = 9000 };
 
-/* How long an old source port stays bound: the default lease of a registration. */
+/* The shortest time for which an old source port stays bound: the default lease. */
 static const uint64_t kHoldPort = 30000 * MS;
 
 int transport_socket(int family) {
     return system_socket(family, (int)setting("POSTHASTE_SOCKET_BUFFER", 1, SOCKET_BYTES));
 }
 
-/* Keeps the old source port bound for kHoldPort, with a socket that is never read. Otherwise a
- * router that still sends to the old port would get ICMP "port unreachable", and consider the agent
- * dead. */
+static void release_oldest_port(struct transport* transport) {
+    struct held_port* const held = transport->held;
+    close_fd(&held->fd);
+    memmove(held, held + 1, --transport->held_count * sizeof *held);
+}
+
+/* Keeps an old source port bound until its lease has expired, even if the agent moves again. A
+ * router that has missed the move would otherwise get ICMP "port unreachable", and consider the
+ * agent dead. */
 static void hold_port(struct transport* transport, const struct socket_address* own, uint64_t now) {
-    close_fd(&transport->previous_port);
-    const int fd = transport->previous_port = system_socket(own->any.sa_family, 1);
-    transport->previous_until = now + kHoldPort;
-    /* Give up the port if half of the descriptor limit is in use: for an agent with only one
-     * socket, holding the port doubles the number of descriptors. */
-    const bool is_scarce = !transport->connected && fd >= sysconf(_SC_OPEN_MAX) / 2;
-    if (fd >= 0 && (is_scarce || bind(fd, &own->any, own->bytes) != 0)) {
-        close_fd(&transport->previous_port);
+    if (transport->held_count == HELD_PORTS_MAX) {
+        release_oldest_port(transport);
     }
+    int fd = system_socket(own->any.sa_family, 1);
+    /* Once half of the descriptor limit is in use, do not double the agent's descriptors. */
+    const bool is_scarce =
+        (!transport->connected || transport->held_count != 0) && fd >= sysconf(_SC_OPEN_MAX) / 2;
+    if (fd < 0 || is_scarce || bind(fd, &own->any, own->bytes) != 0) {
+        close_fd(&fd);
+        return;
+    }
+    const uint64_t lease = transport->core->registration.schedule.lease;
+    transport->held[transport->held_count++] =
+        (struct held_port){fd, now + max_u64(kHoldPort, lease != NEVER ? lease : 0)};
 }
 
 /* Discards the datagrams that arrived at the old port. They may be for its previous owner, and
@@ -168,7 +180,7 @@ void transport_follow(struct transport* transport, uint64_t now) {
     if (transport->mtu_is_stale) {
         fit_datagrams(transport);
     }
-    if (transport->previous_port >= 0 && now >= transport->previous_until) {
-        close_fd(&transport->previous_port);
+    while (transport->held_count != 0 && now >= transport->held[0].until) {
+        release_oldest_port(transport);
     }
 }

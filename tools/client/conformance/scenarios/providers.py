@@ -14,6 +14,7 @@ from registry import scenario
 from stage import ANN, BOB, EVE, OTHER, OTHER_NAME, Stage
 
 WITH_UNAVAILABLE, ONLY_UNAVAILABLE = 1, 4  # in TLV 40 of a query
+ACCEPTS_PARTIAL = 32  # it does not select providers
 
 
 def begin_search(stage: Stage, registered_ms: int = 0, how: str = "if-gone") -> tuple[Frame, Frame]:
@@ -26,7 +27,7 @@ def begin_search(stage: Stage, registered_ms: int = 0, how: str = "if-gone") -> 
 
 
 def query_flags(query: Frame) -> int:
-    return int.from_bytes(dict(read_tlvs(query.data)).get(40, b""), "big")
+    return int.from_bytes(dict(read_tlvs(query.data)).get(40, b""), "big") & ~ACCEPTS_PARTIAL
 
 
 def question_to(stage: Stage, provider: bytes, request: Frame) -> Frame:

@@ -2,16 +2,18 @@
 // The methods of an agent. node.ts and browser.ts add the way to open it.
 import { bytesOf, callOf, milliseconds, ROUTER_MS, strategyOf } from "./arguments.js";
 import { locationOf, type Connection, type Done, type Result } from "./connection.js";
-import { decoder, EMPTY, idText, Kind, Verb, type Call } from "./core.js";
+import { CallFlag, decoder, EMPTY, idText, Kind, Verb, type Call } from "./core.js";
 import {
-  Closed, Code, concerning, Gone, located, NoAnswer, RateLimited, timeoutOf, withParts,
+  Code, concerning, Gone, Incomplete, located, NoAnswer, RateLimited, timeoutOf, withParts,
   type PosthasteError,
 } from "./errors.js";
 import type { Message } from "./message.js";
 import { UUID, type Session } from "./session.js";
+import { iterate } from "./subscriptions.js";
 import type {
-  Data, DrainOptions, GatherOptions, Handler, MessageOptions, Posted, Provider, RequestOptions,
-  SendOptions, State, StreamOptions, WaitOptions,
+  CloseOptions, Data, DrainOptions, GatherOptions, Handler, MessageOptions, Posted, Provider,
+  PublishOptions, RequestOptions, SendOptions, State, StreamOptions, Subscriber, Subscription,
+  WaitOptions,
 } from "./types.js";
 
 const PROVIDER_BYTES = 256; // of a ph_provider
@@ -19,7 +21,8 @@ const PROVIDER_STATES = [undefined, "running", "draining"] as const;
 
 /** Adds the destination to the text of an error, and the time to that of a timeout. */
 function explained<T extends Result>(result: T, to: string, timeout: number | undefined): T {
-  if (!(result instanceof NoAnswer) || result instanceof Gone) return concerning(result, to);
+  const isTimeout = result instanceof NoAnswer && !(result instanceof Incomplete);
+  if (!isTimeout || result instanceof Gone) return concerning(result, to);
   result.message = `no answer from ${to} in ${timeout} ms: ${result.message}`;
   return result;
 }
@@ -48,6 +51,14 @@ export class AgentBase {
   /** The number of outages in which the agent may have missed further pub/sub messages. */
   get outages(): number {
     return this.#session.missed.outages;
+  }
+
+  /**
+   * The number of accepted one-way messages that have reached no handler or reader. It is complete
+   * once `close()` has finished, which also warns of them.
+   */
+  get unread(): number {
+    return this.#session.unread;
   }
 
   // --- requests ---
@@ -158,8 +169,9 @@ export class AgentBase {
   // --- messages ---
 
   /**
-   * Sends a one-way message. Without `acknowledge`, the call waits only under backpressure, and a
-   * message that fits in one frame and has no headers may be lost silently.
+   * Sends a one-way message, which is retransmitted until it arrives, and handled at most once. The
+   * call waits only under backpressure. A failure goes to `onUndelivered`, and the next `flush()`
+   * or `close()` rejects with `Undelivered`.
    */
   async send(to: string, data: Data, options: SendOptions = {}): Promise<void> {
     const { core } = this.#connection, bytes = bytesOf(data), call = callOf(core, options);
@@ -170,12 +182,15 @@ export class AgentBase {
       core.address(to, strategyOf(options));
     if (options.acknowledge) {
       await this.#ask(Verb.SendAwaited, to, target, bytes, call, options.signal);
-    } else if (options.waitForProvider) {
+    } else if (options.waitForProvider && (options.toAll || options.acknowledge === false)) {
       throw new TypeError("only an acknowledged message can wait for a provider");
     } else {
-      return this.#sendWhenRoom(Verb.Send, to, target, bytes, call, options.signal, (error) => {
-        if (error instanceof Error) this.#session.failed({ to, data: bytes, error });
-      });
+      if (options.acknowledge === false) call.flags |= CallFlag.Unacknowledged;
+      if (this.#connection.call(Verb.Send, target, bytes, call) < 0n) {
+        await this.#sendWhenRoom(Verb.Send, to, target, bytes, call, options.signal);
+      }
+      const turn = this.#connection.takeTurns();
+      if (turn) await turn;
     }
   }
 
@@ -197,7 +212,8 @@ export class AgentBase {
   }
 
   async #sendWhenRoom(verb: Verb, to: string, target: Uint8Array, data: Uint8Array,
-    call: Call & { timeout: number }, signal: AbortSignal | undefined, done: Done): Promise<void> {
+    call: Call & { timeout: number }, signal: AbortSignal | undefined, done?: Done):
+    Promise<void> {
     const connection = this.#connection;
     let deadline;
     for (let result; (result = connection.call(verb, target, data, call, done)) < 0n;) {
@@ -221,12 +237,35 @@ export class AgentBase {
   }
 
   /** Yields the messages of `receive()` until the application closes the agent. */
-  async *[Symbol.asyncIterator](): AsyncGenerator<Message, void, undefined> {
-    try {
-      for (let message; (message = await this.receive());) yield message;
-    } catch (error) {
-      if (!(error instanceof Closed && this.#session.isClosing)) throw error;
+  [Symbol.asyncIterator](): AsyncGenerator<Message, void, undefined> {
+    return iterate(() => this.receive(), () => this.#session.isClosing);
+  }
+
+  // --- pub/sub ---
+
+  /**
+   * Sends a message to every subscriber and provider of `topic`. The call waits only under
+   * backpressure; `flush()` waits for the subscribers, and reports losses.
+   */
+  publish(topic: string, data: Data, options: PublishOptions = {}): Promise<void> {
+    return this.send(topic, data, { ...options, toAll: true });
+  }
+
+  /**
+   * Subscribes to a name, or to a pattern such as `market/*`. A subscriber gets only publications:
+   * it is never chosen for a request, or listed as a provider. Without a handler, iterate over the
+   * result.
+   *
+   * Resolves when the router has applied the subscription. Rejects with `Refused`, or with
+   * `NoAnswer` at the timeout (10 s by default), and is then not subscribed.
+   */
+  async subscribe(topic: string, handler?: Subscriber, options: WaitOptions = {}):
+    Promise<Subscription> {
+    if (handler !== undefined && typeof handler !== "function") {
+      throw new TypeError("a handler must be a function");
     }
+    return this.#session.subscriptions.subscribe(
+      this.#connection.core.topic(topic), handler, options);
   }
 
   // --- offers and queries ---
@@ -263,7 +302,8 @@ export class AgentBase {
 
   /**
    * Lists the available providers of a capability. With `unavailable`, it also lists those that are
-   * draining, stopped or attached to a failed router. The default timeout is 10 s.
+   * draining, stopped or attached to a failed router. The default timeout is 10 s. Rejects with
+   * `Incomplete` if the router may not know all providers.
    */
   async providers(capability: string, options: WaitOptions & { unavailable?: boolean } = {}):
     Promise<Provider[]> {
@@ -293,8 +333,12 @@ export class AgentBase {
   }
 
   /**
-   * Waits until the live subscribers have confirmed the messages published so far. Rejects with
-   * `NoAnswer` at the timeout (30 s by default), or after 10 s without progress.
+   * Waits until the messages of `send()` and `publish()` so far are confirmed or have failed.
+   *
+   * Rejects with `Undelivered` for the sent messages that have failed since the last report. For
+   * publications, rejects with `TooLarge` if a router has skipped subscribers, with `Forbidden` if
+   * no subscriber accepts this tenant and it may not offer the name, and with `NoAnswer` after 10 s
+   * without progress. Also rejects with `NoAnswer` at the timeout (30 s by default).
    */
   flush(options: WaitOptions = {}): Promise<void> {
     return this.#session.flush(options);
@@ -314,13 +358,17 @@ export class AgentBase {
   }
 
   /**
-   * Fails the started requests, and returns unstarted ones to their callers for another provider.
-   * Then waits for in-flight messages (30 s by default), and deregisters. To let the handlers
-   * finish, call `drain()` first; a warning counts the cancelled ones.
+   * Runs the handlers for the accepted messages like `drain()`, waits for in-flight messages, and
+   * deregisters. After half of the timeout (30 s by default) or 15 s, it refuses all new messages.
+   * At the timeout, it fails the requests that still run, and returns unstarted ones to their
+   * callers for another provider. Warnings count the cancelled handlers and the `unread` messages.
+   *
+   * It does not wait for a handler that calls it. In a browser, that holds only before the
+   * handler's first `await`; after it, do not await `close()`.
    *
    * After closing, rejects with `Undelivered` if the delivery of some messages is unconfirmed.
    */
-  close(options: WaitOptions = {}): Promise<void> {
+  close(options: CloseOptions = {}): Promise<void> {
     return this.#session.close(options);
   }
 }

@@ -7,7 +7,7 @@ import type { Bytes, Data, Headers, Priority, RequestOptions } from "./types.js"
 export const MESSAGE_MS = 30_000, ROUTER_MS = 10_000;
 const MESSAGE_BYTES_MAX = 10 * 2 ** 20, HEADERS_BYTES_MAX = 16_384;
 const STRATEGIES = ["sticky", "priority", "weighted", "least-loaded"];
-const REPEATS = ["if-gone", "never", "if-silent"];
+const REPEATS = ["never", "if-silent", "if-gone"]; // as in ph_repeat, after its default
 // By their bits in the flags of a call or an event; see BINDING_PRIORITY_SHIFT.
 const PRIORITIES: Priority[] = ["normal", "low", "high", "critical"], PRIORITY_SHIFT = 5;
 
@@ -76,16 +76,24 @@ function conversationOf(core: Core, given: string | bigint | undefined): bigint 
   throw new TypeError("a conversation must be a name, or a bigint from 0 to 2n ** 64n - 1n");
 }
 
+/** A ph_repeat. */
+function repeatOf({ repeat, repeatsMax }: RequestOptions): number {
+  if (repeat === undefined && repeatsMax === undefined) return 0;
+  const limit = integer("repeatsMax", repeatsMax ?? 2, 0, 254);
+  return 1 + choice("repeat", repeat ?? "if-gone", REPEATS) + (limit + 1) * 256; // ph_repeat_up_to
+}
+
 /** Throws if the signal is aborted. */
-export function callOf(core: Core, options: RequestOptions): Call & { timeout: number } {
+export function callOf(core: Core, options: RequestOptions):
+  Call & { timeout: number; flags: number } {
   options.signal?.throwIfAborted();
-  const repeatsMax = integer("repeatsMax", options.repeatsMax ?? 2, 0, 254);
   return {
     timeout: milliseconds(options.timeout, MESSAGE_MS),
     number: conversationOf(core, options.conversation),
     flags: (options.waitForProvider ? CallFlag.WaitsForProvider : 0) |
       choice("priority", options.priority, PRIORITIES) << PRIORITY_SHIFT,
-    repeat: choice("repeat", options.repeat, REPEATS) + (repeatsMax + 1) * 256, // ph_repeat_up_to()
-    texts: textsOf(options.headers, options.traceparent ?? core.platform.tracing?.current()),
+    repeat: repeatOf(options),
+    texts: textsOf(
+      options.headers, options.traceparent ?? core.platform.tracing?.message()?.traceparent),
   };
 }

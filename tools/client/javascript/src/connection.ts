@@ -113,6 +113,10 @@ export class Connection {
   /** Of an answer, or of the end of a call. */
   resultOf(event: CoreEvent): Result {
     if (!event.error) return event.kind === Kind.Answer ? new Message(this, event) : undefined;
+    return this.errorOf(event);
+  }
+
+  errorOf(event: CoreEvent): PosthasteError {
     return Object.assign(this.#errorOf(event), locationOf(event));
   }
 
@@ -231,7 +235,7 @@ export class Connection {
   /** Any handler may have planned this work, but its trace must not reach the callbacks. */
   #serve(): void {
     const { tracing } = this.#platform;
-    if (tracing?.current()) return tracing.untraced(() => this.#serve());
+    if (tracing?.message()) return tracing.untraced(() => this.#serve());
     const { core, listener } = this;
     const until = this.#turnAt + TURN_MS;
     let news;

@@ -35,10 +35,12 @@ export class NoAnswer extends PosthasteError {
   /** The number of parts of a stream that had arrived. */
   parts = 0;
 }
-/** The destination has exited or restarted. An earlier copy of the message may have arrived. */
+/** The destination has exited or restarted. The outcome is unknown: a request may have run. */
 export class Gone extends NoAnswer {}
 /** The call timed out while a router's rate limit throttled this agent. */
 export class RateLimited extends NoAnswer {}
+/** The router may not know all providers of the name. The message gives the cause. */
+export class Incomplete extends NoAnswer {}
 /** Reserved; no call throws it. */
 export class Unsupported extends PosthasteError {}
 /** The agent is closed, or another process has taken over its id. */
@@ -98,14 +100,17 @@ export interface Unsent {
   error: PosthasteError;
 }
 
-/** The agent has closed, but the delivery of `messages` is unconfirmed. */
+/** From `flush()` or `close()`: the delivery of `count` messages has failed, or is unconfirmed. */
 export class Undelivered extends PosthasteError {
+  /** Of the messages from `send()`, only the first 1,000 or 16 MiB are listed. */
   readonly messages: Unsent[];
+  readonly count: number;
 
-  constructor(messages: Unsent[]) {
-    super(`closed before ${messages.length} messages were acknowledged; the first was ` +
+  constructor(messages: Unsent[], count = messages.length) {
+    super(`${count} messages were not acknowledged; the first was ` +
       `for ${messages[0]?.to}: ${messages[0]?.error.message}`);
     this.messages = messages;
+    this.count = count;
   }
 }
 
@@ -114,6 +119,7 @@ export const enum Code {
   UnknownAgent = 1, UnknownCapability, NoProvider, RateLimited = 8, TooLarge = 11, Conflict = 14,
   Forbidden = 16, NoAnswer = 100, Failed, Closed, NoMemory = 104, Invalid, IdInUse, Identity,
   Gone = 110, NotDelivered, Unsupported, Pending = 114, LimitedNoAnswer, Revoked, GateRefused,
+  Incomplete, IncompleteSearch,
 }
 
 /** @internal As struct event_detail. */
@@ -121,6 +127,9 @@ export interface Detail {
   code?: number;
   cause?: number;
 }
+
+/** @internal Of enum timeout_cause. */
+export const NEVER_ACKS = 7;
 
 /** By enum timeout_cause. */
 const PROGRESS: Record<number, NoAnswer["progress"]> = { 5: "queued", 6: "running" };
@@ -132,7 +141,7 @@ export function timeoutOf({ cause = -1, code = 0 }: Detail, delivered?: boolean,
   const reason = progress ? `${received}, which was still ${progress}` : [
     "no acknowledgement received", received, "its router cannot be reached",
     `the last error was ${codeName(code)}`,
-  ][cause] ?? "the router does not answer";
+  ][cause === NEVER_ACKS ? 0 : cause] ?? "the router does not answer";
   return Object.assign(new NoAnswer(text || reason, delivered), { progress });
 }
 
@@ -161,6 +170,8 @@ export function errorOf(error: Code, text: string, detail: Detail = {}): Posthas
     case Code.LimitedNoAnswer: return new RateLimited("rate-limited by the router");
     case Code.Gone: return new Gone(`${last}, after the message may have arrived`);
     case Code.GateRefused: return new GateRefused(text, false);
+    case Code.Incomplete:
+    case Code.IncompleteSearch: return new Incomplete(text);
     case Code.NoMemory: return new PosthasteError("out of memory");
     case Code.NoAnswer:
     case Code.NotDelivered: return timeoutOf(detail, undefined, text);

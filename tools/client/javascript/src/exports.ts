@@ -3,9 +3,9 @@
 import * as errors from "./errors.js";
 
 export {
-  Closed, Failed, Forbidden, GateRefused, Gone, IdentityError, IdInUse, NoAnswer, NoProvider,
-  PosthasteError, RateLimited, Refused, TooLarge, Undelivered, UnknownAgent, Unsupported,
-  type Unsent,
+  Closed, Failed, Forbidden, GateRefused, Gone, IdentityError, IdInUse, Incomplete, NoAnswer,
+  NoProvider, PosthasteError, RateLimited, Refused, TooLarge, Undelivered, UnknownAgent,
+  Unsupported, type Unsent,
 } from "./errors.js";
 export type { Message } from "./message.js";
 export type * from "./types.js";

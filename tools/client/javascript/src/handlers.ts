@@ -40,7 +40,17 @@ function isWhole(answer: Answer | Promise<Answer>): answer is Data | void {
     !("then" in answer || "next" in answer || Symbol.asyncIterator in answer);
 }
 
+export const isPattern = (text: string): boolean => /[*?[]/.test(text);
+
+/** Keeps the taker of a withdrawn offer for messages that are still on their way. */
+export function remember<T>(withdrawn: Map<string, T>, name: string, taker: T): void {
+  withdrawn.set(name, taker);
+  const [oldest = ""] = withdrawn.keys();
+  if (withdrawn.size > WITHDRAWN_MAX) withdrawn.delete(oldest);
+}
+
 export class Handlers {
+  /** The messages of async handlers. */
   readonly running = new Set<Message>();
   /** By name or pattern. The empty name is the agent's id. */
   readonly offered = new Map<string, Handler>();
@@ -51,6 +61,8 @@ export class Handlers {
   readonly #pending = new Map<string, { count: number; accepted: Handler | undefined }>();
   /** With `ordered`: by conversation whose handler runs, the messages behind it. */
   readonly #queued = new Map<string, [Message, Handler][]>();
+  /** The message whose handler is on the stack. */
+  #starting: Message | undefined;
 
   constructor(
     private readonly connection: Connection,
@@ -69,7 +81,7 @@ export class Handlers {
     const pending = this.#pending.get(name) ?? { count: 0, accepted };
     this.#pending.set(name, pending);
     ++pending.count;
-    return this.#change(Verb.Offer, text, options, {}, (isRefused) => {
+    return this.change(Verb.Offer, text, options, {}, (isRefused) => {
       if (!isRefused) pending.accepted = handler;
       if (--pending.count !== 0 || this.#pending.get(name) !== pending) return;
       this.#pending.delete(name);
@@ -84,24 +96,22 @@ export class Handlers {
     this.#pending.delete(name);
     this.#retire(name, handler);
     if (!name) return void this.connection.call(Verb.LeaveId);
-    return this.#change(Verb.Withdraw, name, options);
+    return this.change(Verb.Withdraw, name, options);
   }
 
   #retire(name: string, handler: Handler): void {
     this.offered.delete(name);
-    this.#withdrawn.set(name, handler);
-    const [oldest = ""] = this.#withdrawn.keys();
-    if (this.#withdrawn.size > WITHDRAWN_MAX) this.#withdrawn.delete(oldest);
+    remember(this.#withdrawn, name, handler);
   }
 
   /** With `ordered`, a handover cancels the turns in #queued, and #run() skips them. */
   drain(handover: boolean, options: WaitOptions): Promise<void> {
-    return handover ? this.#change(Verb.HandOver, "", options, { number: BigInt(this.isOrdered) }) :
-      this.#change(Verb.Drain, "", options);
+    return handover ? this.change(Verb.HandOver, "", options, { number: BigInt(this.isOrdered) }) :
+      this.change(Verb.Drain, "", options);
   }
 
   /** Offers, withdraws or drains, and waits until the router has answered. */
-  async #change(verb: Verb, text: string, options: WaitOptions, call: Call = {},
+  async change(verb: Verb, text: string, options: WaitOptions, call: Call = {},
     settled?: (isRefused: boolean) => void) {
     let timeout: number, number: bigint;
     try {
@@ -140,12 +150,14 @@ export class Handlers {
   handlerOf({ name, flags }: CoreEvent): Handler | undefined {
     if (flags & Flag.Withdrawn) return this.#withdrawn.get("");
     if (flags & Flag.ForId) return undefined;
-    return this.#find(this.offered, name) ?? this.#find(this.#withdrawn, name);
+    return this.find(this.offered, name) ?? this.find(this.#withdrawn, name);
   }
 
-  #find(offers: Map<string, Handler>, name: string): Handler | undefined {
+  /** The entry for a name, or else the first one whose pattern matches it. */
+  find<T>(offers: Map<string, T>, name: string): T | undefined {
+    if (offers.size === 0) return undefined;
     return offers.get(name) ?? (name ? [...offers] : []).find(
-      ([pattern]) => /[*?[]/.test(pattern) && this.connection.core.matches(pattern, name))?.[1];
+      ([pattern]) => isPattern(pattern) && this.connection.core.matches(pattern, name))?.[1];
   }
 
   // --- handlers ---
@@ -173,7 +185,17 @@ export class Handlers {
   }
 
   get isIdle(): boolean {
-    return this.running.size === 0 && this.#queued.size === 0;
+    return this.count === 0 && this.#queued.size === 0;
+  }
+
+  /** The number of running handlers, with the one that may be calling. */
+  get count(): number {
+    return this.running.size + Number(this.#starting !== undefined);
+  }
+
+  /** The message whose handler is calling. A browser knows it only up to the first `await`. */
+  get current(): Message | undefined {
+    return this.#starting ?? this.platform.tracing?.message();
   }
 
   /** Removes the messages that wait for their conversations. */
@@ -184,24 +206,26 @@ export class Handlers {
   /** Returns a promise if the handler has not finished yet. */
   #start(message: Message, handler: Handler): Promise<void> | undefined {
     const { inContext, tracing } = this.platform, run = () => this.#run(message, handler);
-    return inContext && tracing ? inContext(() => tracing.run(message.traceparent, run)) : run();
+    return inContext && tracing ? inContext(() => tracing.run(message, run)) : run();
   }
 
   #run(message: Message, handler: Handler): Promise<void> | undefined {
     if (message.cancelled) return void message.turnAway(); // so it does not count as completed
     try {
-      this.running.add(message); // the handler may close the agent
+      this.#starting = message;
       const answer = handler(message);
       if (!isWhole(answer)) return this.#finish(message, answer);
       settle(message, answer);
     } catch (error) {
       this.#failed(message, error);
+    } finally {
+      this.#starting = undefined;
     }
-    this.running.delete(message);
     return undefined;
   }
 
   async #finish(message: Message, begun: Answer | Promise<Answer>): Promise<void> {
+    this.running.add(message);
     message.hold(true);
     try {
       const answer = await begun;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What Node.js and browsers provide in their own ways.
+import type { Message } from "./message.js";
 import type { Bytes } from "./types.js";
 
 export interface Cryptography {
@@ -44,12 +45,12 @@ export interface Udp {
   open(address: string, port: number, listener: UdpListener): Socket;
 }
 
-/** Lets the calls of a handler inherit the trace context of its message. */
+/** Tells a call which handler makes it, for example to inherit the trace context. */
 export interface Tracing {
-  current(): string | undefined;
-  /** `handler` returns a promise if it has not finished yet. */
-  run(traceparent: string | undefined, handler: () => Promise<void> | undefined):
-    Promise<void> | undefined;
+  /** The message of the running handler that is calling. */
+  message(): Message | undefined;
+  /** Call it within `inContext`. `handler` returns a promise if it has not finished yet. */
+  run(message: Message, handler: () => Promise<void> | undefined): Promise<void> | undefined;
   /** Runs a task that belongs to no handler. */
   untraced<T>(task: () => T): T;
 }

@@ -49,6 +49,7 @@ const ph_id* agent_open(const char* routers,
         return NULL;
     }
     core->for_binding = true;
+    core->has_new_id = id[0] == 0 && !key_lasts;
     core->inbox.messages_max = MESSAGES_MAX;
     core->inbox.bytes_max = MESSAGE_BYTES_MAX;
     core->inbox.handlers_max = handlers_max;

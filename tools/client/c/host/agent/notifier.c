@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/* Calls ph_identity.notify outside the agent's locks.
+/* Calls ph_identity.notify outside the agent's locks. Without that callback, prints the warnings.
  *
  * The core raises notices under the lock. A callback that ran there and took an application lock,
  * such as a logger's, would deadlock with a thread that calls the library under that lock. Notices
  * are therefore queued for a separate thread, which starts with the first one. */
+#include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "host/agent/agent.h"
 
@@ -78,16 +80,26 @@ static void queue_notice(void* context, ph_error what, const char* text) {
     pthread_cond_broadcast(&notifier->changed);
 }
 
+/* It bypasses the stream `stderr`, whose lock a thread that waits for this call may hold. */
+static void print_warning(void*, ph_error, const char* text) {
+    dprintf(STDERR_FILENO, "posthaste: %s\n", text);
+}
+
 ph_identity notifier_open(ph_agent* agent, const ph_identity* identity) {
     struct notifier* const notifier = &agent->notifier;
     ph_identity wrapped = identity != NULL ? *identity : (ph_identity){0};
-    notifier->notify = wrapped.notify;
+    notifier->notify = wrapped.notify != NULL ? wrapped.notify : print_warning;
     notifier->context = wrapped.context;
     list_clear(&notifier->queue);
     pthread_cond_init(&notifier->changed, NULL);
     wrapped.notify = wrapped.notify != NULL ? queue_notice : NULL;
     wrapped.context = agent;
     return wrapped;
+}
+
+void notifier_attach(ph_agent* agent) {
+    agent->core->identity.log = queue_notice;
+    agent->core->identity.log_context = agent;
 }
 
 void notifier_close(ph_agent* agent) {

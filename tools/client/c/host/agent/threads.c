@@ -141,6 +141,7 @@ ph_agent* agent_start(const char* routers,
         return NULL;
     }
     agent->core = agent->transport.core;
+    notifier_attach(agent);
     agent->interruptible = interruptible;
     agent->alarm_at = agent->polling.due_at = agent->polling.flush_at = NEVER;
     agent->polling.spin = setting("POSTHASTE_SPIN_US", 0, SPIN_US);

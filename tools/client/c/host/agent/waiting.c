@@ -95,9 +95,9 @@ ph_error await_despite_signals(ph_agent* agent, enum topic topic, uint64_t deadl
                     (struct waiter){.topic = topic, .deadline = deadline, .ignores_signals = true});
 }
 
-ph_error await_room(ph_agent* agent, const ph_address* to, uint64_t deadline) {
+ph_error await_room(ph_agent* agent, const ph_address* to, ph_flags flags, uint64_t deadline) {
     ph_error error = PH_OK;
-    while (error == PH_OK && !has_room_for(agent->core, to) && is_open(agent)) {
+    while (error == PH_OK && !has_room_to_send(agent->core, to, flags) && is_open(agent)) {
         error = await(agent, FOR_ROOM, deadline);
     }
     return error;

@@ -44,7 +44,7 @@ void orders_drop_silent(ph_core* core, uint64_t silence);
 void orders_close(ph_core* core);
 
 /* --- inbox.c --- */
-/* Whether the frame is for a withdrawn capability, and its sender can try another provider. */
+/* Whether the frame is for a capability that the agent does not serve; see offers_refuse(). */
 bool is_for_withdrawn_offer(ph_core* core, const struct frame* frame);
 /* Returns the error code with which to refuse the message, or PH_OK. Sets arrival->name to the name
  * of the capability that the message is for. */
@@ -60,9 +60,9 @@ bool inbox_accept(ph_core* core, struct arrival* arrival);
 /* Whether the message is a duplicate of one that was already accepted. */
 bool arrival_is_known(ph_core* core, const struct frame* frame, uint64_t hash);
 void acknowledge_taken(ph_core* core, const struct arrival* arrival, uint64_t wait);
-/* After a registration, acknowledges again the recent messages that were addressed to a capability.
- * Their first ACKs may have been lost, and routers may now pass the retransmissions to other
- * providers. */
+/* After a registration, and before a deregistration, acknowledges again the recent messages that
+ * were addressed to a capability. Their first ACKs may have been lost, and routers may now pass the
+ * retransmissions to other providers. */
 void ack_chosen_again(ph_core* core);
 /* Decides whether to accept a message that is not a duplicate. If not, refuses it and returns
  * false. */

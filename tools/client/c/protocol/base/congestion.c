@@ -23,6 +23,8 @@ static const double kBasicWait = 50 * MS;
  * at most an eighth as long. */
 static const double kOutage = 100 * MS;
 static const double kQueueMin = 1 * MS;
+/* A minimum RTT expires after all samples have shown a queue for this long, as in BBR. */
+static const uint64_t kLeastLifetime = 10000 * MS;
 /* The factor by which congestion shrinks the window, as in CUBIC (RFC 9438). */
 static const double kDecrease = 0.7;
 /* Slow window growth, in frames per RTT. It gives about Reno's throughput (RFC 9438, 4.3). */
@@ -33,7 +35,30 @@ static const double kFastIncrease = 0.25;
  * That cancels kFastIncrease at a loss rate of 2.5 %. */
 static const double kLossWeight = 8;
 
-void rtt_sample_foreign(struct rtt_estimator* rtt, double time, double delay) {
+bool shows_queue(double time, double least) {
+    return time > least + larger(kQueueMin, least / 8);
+}
+
+double least_after(
+    struct least_expiry* expiry, double least, double time, uint64_t in_flight, uint64_t now) {
+    if (least <= 0 || !shows_queue(time, least)) {
+        expiry->next = 0;
+        return least <= 0 || time < least ? time : least;
+    }
+    if (expiry->next <= 0) {
+        *expiry = (struct least_expiry){.next = time, .since = now};
+    }
+    expiry->next = time < expiry->next ? time : expiry->next;
+    /* A large flight may be the cause of the delay, however long that lasts. */
+    if (in_flight <= WINDOW_FIRST && ++expiry->count >= 2 * SAMPLES &&
+        now >= expiry->since + kLeastLifetime) {
+        least = expiry->next;
+        expiry->next = 0;
+    }
+    return least;
+}
+
+void rtt_sample_doubtful(struct rtt_estimator* rtt, double time, double delay) {
     time = rtt->latest = time > delay ? time - delay : larger(time, 1);
     rtt->late = 0;
     if (rtt->smoothed > 0 && rtt->smoothed < larger(kOutage, 8 * time)) {
@@ -46,15 +71,16 @@ void rtt_sample_foreign(struct rtt_estimator* rtt, double time, double delay) {
     }
 }
 
-void rtt_sample(struct rtt_estimator* rtt, double time, double delay) {
-    rtt_sample_foreign(rtt, time, delay);
+void rtt_sample(
+    struct rtt_estimator* rtt, double time, double delay, unsigned in_flight, uint64_t now) {
+    rtt_sample_doubtful(rtt, time, delay);
     time = rtt->latest;
     rtt->block = rtt->count == 0 || time < rtt->block ? time : rtt->block;
-    rtt->least = rtt->least <= 0 || time < rtt->least ? time : rtt->least;
+    rtt->least = least_after(&rtt->expiry, rtt->least, time, in_flight, now);
     if (++rtt->count == SAMPLES) {
         rtt->recent = rtt->block;
         rtt->count = 0;
-        rtt->queued = rtt->recent > rtt->least + larger(kQueueMin, rtt->least / 8);
+        rtt->queued = shows_queue(rtt->recent, rtt->least);
     }
 }
 
@@ -64,7 +90,7 @@ void rtt_sample_late(struct rtt_estimator* rtt, double time, uint64_t now) {
         rtt->late_at = now;
     } else if ((double)(now - rtt->late_at) >= time) {
         rtt->smoothed = 0;
-        rtt_sample(rtt, time < rtt->late ? time : rtt->late, 0);
+        rtt_sample(rtt, time < rtt->late ? time : rtt->late, 0, WINDOW_MAX, now);
     }
 }
 

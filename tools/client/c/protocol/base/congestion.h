@@ -9,9 +9,25 @@ enum { WINDOW_FIRST = 32, WINDOW_MIN = 4, WINDOW_MAX = 16384 };
 
 enum { TIMEOUT_MIN = 20000 }; /* minimum RTO in microseconds; a busy receiver is often this late */
 
+/* The RTT samples since the last one that was close to the minimum RTT. */
+struct least_expiry {
+    double next;    /* the lowest of them, in microseconds; 0 if there is none */
+    uint64_t since; /* when the first of them was taken */
+    unsigned count; /* those taken with few frames in flight */
+};
+
+/* Whether the RTT `time` is so far above the minimum RTT `least` that it shows a queue. */
+bool shows_queue(double time, double least);
+/* Returns the minimum RTT after the sample `time`. `least` is the previous minimum, or 0. It
+ * expires if the route has become longer: for a long time no sample has come close to it, not even
+ * with few frames `in_flight`. */
+double least_after(
+    struct least_expiry* expiry, double least, double time, uint64_t in_flight, uint64_t now);
+
 /* The RTT estimates of RFC 9002, section 5, in microseconds. All zero: not measured yet. */
 struct rtt_estimator {
     double latest, least, smoothed, variation;
+    struct least_expiry expiry;
     double recent; /* minimum of the last complete block of SAMPLES consecutive RTT samples */
     /* Minimum of the block of RTT samples being collected, which has `count` samples so far. */
     double block;
@@ -24,10 +40,11 @@ struct rtt_estimator {
 };
 
 /* Adds the RTT sample `time`. `delay` is how long the receiver held back the ACK. */
-void rtt_sample(struct rtt_estimator* rtt, double time, double delay);
-/* Like rtt_sample(), for a sample that another agent has caused. It informs the RTO, but not the
- * minimum RTT: after a sample of a nearer agent, every later one would seem to show a queue. */
-void rtt_sample_foreign(struct rtt_estimator* rtt, double time, double delay);
+void rtt_sample(
+    struct rtt_estimator* rtt, double time, double delay, unsigned in_flight, uint64_t now);
+/* Like rtt_sample(), for a sample that may be shorter than the path's RTT. It informs the RTO, but
+ * not the minimum RTT, above which every later sample would seem to show a queue. */
+void rtt_sample_doubtful(struct rtt_estimator* rtt, double time, double delay);
 /* Adds an RTT sample that exceeds the RTO. An outage causes such samples too, since routers buffer
  * frames during it. The estimate therefore changes only if a frame sent after the first such sample
  * is late too. */

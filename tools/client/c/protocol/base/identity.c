@@ -11,21 +11,40 @@ enum { TLV_KEY = 43, TLV_COOKIE, TLV_EXCHANGE_KEY, TLV_TOKEN, TLV_SIGNATURE };
 
 enum { SECRET_ID_BYTES = 8, TOKEN_BYTES = 24, NOTICE_MAX = 1024 };
 
-void identity_notify(const struct identity* identity, ph_error what, const char* format, ...) {
-    if (identity->host.notify == NULL) {
-        return;
-    }
+static void tell(const struct identity* identity,
+                 ph_error what,
+                 const char* format,
+                 va_list arguments) {
     char text[NOTICE_MAX];
-    va_list arguments;
-    va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
     for (char* at = text; *at != 0; ++at) {
         if ((unsigned char)*at < ' ') {
             *at = '?'; /* text from the network must not forge lines of a log */
         }
     }
-    identity->host.notify(identity->host.context, what, text);
+    if (identity->host.notify != NULL) {
+        identity->host.notify(identity->host.context, what, text);
+    } else {
+        identity->log(identity->log_context, what, text);
+    }
+}
+
+void identity_notify(const struct identity* identity, ph_error what, const char* format, ...) {
+    if (identity->host.notify != NULL) {
+        va_list arguments;
+        va_start(arguments, format);
+        tell(identity, what, format, arguments);
+        va_end(arguments);
+    }
+}
+
+void identity_warn(const struct identity* identity, ph_error what, const char* format, ...) {
+    if (identity->host.notify != NULL || identity->log != NULL) {
+        va_list arguments;
+        va_start(arguments, format);
+        tell(identity, what, format, arguments);
+        va_end(arguments);
+    }
 }
 
 void wipe(void* secret, size_t bytes) {

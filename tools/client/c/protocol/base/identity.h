@@ -37,6 +37,9 @@ struct identity {
      * router acknowledges the `register` with that cookie. */
     struct session offered;
     struct session session;
+    /* Gets the texts of identity_warn() if host.notify is NULL; may be NULL. */
+    void (*log)(void* context, ph_error what, const char* text);
+    void* log_context;
 };
 
 static inline bool has_key(const struct identity* identity) {
@@ -70,6 +73,9 @@ bool identity_resolve_id(const struct identity* identity, ph_id* id);
 bool identity_open(struct identity* identity, const ph_host* host, ph_id* id);
 void identity_close(struct identity* identity);
 void identity_notify(const struct identity* identity, ph_error what, const char* format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* Like identity_notify(), for a loss that must not go unnoticed: falls back to `log`. */
+void identity_warn(const struct identity* identity, ph_error what, const char* format, ...)
     __attribute__((format(printf, 3, 4)));
 bool identity_random(const struct identity* identity, void* to, size_t bytes);
 /* Stores the cookie (a challenge to echo) from a router's frame, and derives the next session's

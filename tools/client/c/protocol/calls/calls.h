@@ -32,9 +32,8 @@ bool datagrams_frame(ph_core* core, const struct frame* frame);
 void datagrams_error(ph_core* core, const struct frame* error);
 
 /* --- send.c --- */
-/* Sends a one-way message. The caller fills in the destination, data and `acknowledge` of
- * `message`. If `call` asks for a receipt (an event with the outcome), message->ticket is set,
- * unless the message is sent without an ACK and so has no known outcome. */
+/* Sends a one-way message, which outgoing_of() has made. If `call` asks for a receipt (an event
+ * with the outcome), message->ticket is set. Only a message with PH_ACKNOWLEDGE can have one. */
 ph_error send_start(ph_core* core, struct outgoing* message, const struct call* call, uint64_t now);
 
 /* Whether a message of this length may need fragmentation even at the full datagram size. */
@@ -44,6 +43,8 @@ static inline bool may_exceed_mtu(const ph_core* core, size_t bytes) {
 
 /* Backpressure: whether the application may send more to this destination. */
 bool has_room_for(ph_core* core, const ph_address* to);
+/* The same for a message with these flags. */
+bool has_room_to_send(ph_core* core, const ph_address* to, ph_flags flags);
 /* Sends the batches of small messages that are due by the time `until`, or all batches if `until`
  * is NEVER. Returns when the next batch is due. */
 uint64_t batches_due(ph_core* core, uint64_t until, uint64_t now);

@@ -20,7 +20,8 @@ static ph_error queue_change(ph_core* core, const struct offer_change* change, u
 
 ph_error ph_core_offer(ph_core* core, const char* capability, uint64_t now) {
     struct offer offer;
-    const ph_error error = offer_from_text(&offer, capability) ? prepare_change(core) : PH_INVALID;
+    const ph_error error =
+        offer_or_subscription_from_text(&offer, capability) ? prepare_change(core) : PH_INVALID;
     if (error != PH_OK) {
         return error;
     }
@@ -32,12 +33,18 @@ ph_error ph_core_offer(ph_core* core, const char* capability, uint64_t now) {
 static ph_error withdraw(ph_core* core, const char* capability, bool for_good, uint64_t now) {
     struct offers* const offers = &core->offers;
     struct offer offer;
-    const ph_error error = offer_from_text(&offer, capability) ? prepare_change(core) : PH_INVALID;
+    const ph_error error =
+        offer_or_subscription_from_text(&offer, capability) ? prepare_change(core) : PH_INVALID;
     if (error != PH_OK) {
         return error;
     }
-    if (offers_find(&offers->wanted, offer.name) == NULL) {
+    struct offer* const held = offers_find(&offers->wanted, offer.name);
+    if (held == NULL || !(offer.serves ? held->serves : held->subscribes)) {
         return PH_UNKNOWN_CAPABILITY;
+    }
+    if (held->serves && held->subscribes) {
+        *(offer.serves ? &held->serves : &held->subscribes) = false;
+        return queue_change(core, &(struct offer_change){CHANGE_OFFER, *held}, now);
     }
     if (!offers_withdraw(offers, &offer)) {
         return PH_NO_MEMORY;

@@ -229,6 +229,8 @@ ph_message* message_copy(const struct frame* frame, const char* capability);
 void message_remove_header(ph_message* message, const char* name);
 /* A message without a sender, to carry the text of an event. */
 ph_message* message_of_text(const char* capability, const void* data, size_t bytes);
+/* The number of messages in a list for which is_acknowledged() holds. */
+size_t count_acknowledged(const struct stored* first);
 struct job* job_hold(struct job* job);
 /* Drops a reference to the job. Any thread may call this. */
 void job_release(struct job* job);
@@ -249,6 +251,20 @@ bool core_take_event(ph_core* core, struct queued* taken);
 /* While a router's error frame is being handled, returns its error text as a message. Returns NULL
  * unless the frame has the code `error` and a text, and a language binding uses the core. */
 ph_message* reason_for(const ph_core* core, ph_error error);
+/* Gives the application the cause of PH_INCOMPLETE, and returns that error. 0: it has ended. */
+ph_error tell_incomplete(ph_core* core, uint8_t cause);
+
+/* --- plain_messages.c --- */
+/* Counts a delivery of plain messages that has started, or with `is_open` false, has ended. */
+void plain_count(ph_core* core, const struct delivery* delivery, bool is_open);
+/* Starts a flush, and returns its number. Send the waiting batches first. */
+uint32_t plain_begin_flush(ph_core* core);
+/* Whether a message from before that flush may have neither arrived nor failed. */
+bool plain_is_flushing(ph_core* core, uint32_t flush);
+/* Tells the application that the delivery's plain messages have failed. */
+void plain_failed(ph_core* core, const struct delivery* delivery, ph_error error);
+/* Warns of the failures so far, at most once per second. Returns when to call it next. */
+uint64_t plain_due(ph_core* core);
 
 /* --- receipts.c --- */
 /* If the application wants a receipt (an event with the outcome) for the message, indexes that

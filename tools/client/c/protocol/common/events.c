@@ -46,7 +46,21 @@ bool core_take_event(ph_core* core, struct queued* taken) {
     return queued != NULL;
 }
 
+ph_error tell_incomplete(ph_core* core, uint8_t cause) {
+    if ((cause != core->cause || core->now >= core->cause_until) &&
+        (cause != 0 || core->for_binding)) {
+        core->cause_until = core->now + 10000 * MS;
+        identity_notify(&core->identity, PH_INCOMPLETE, "%s", incomplete_text(cause));
+    }
+    core->cause = cause;
+    return PH_INCOMPLETE;
+}
+
 ph_message* reason_for(const ph_core* core, ph_error error) {
+    if (core->for_binding && (error == PH_INCOMPLETE || error == PH_INCOMPLETE_SEARCH)) {
+        const char* const text = incomplete_text(core->cause);
+        return message_of_text("", text, strlen(text));
+    }
     const struct frame* const frame = core->router_error;
     size_t bytes = 0;
     const bool has_reason = core->for_binding && frame != NULL && frame->performative == error &&

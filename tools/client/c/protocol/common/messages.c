@@ -40,6 +40,8 @@ ph_message* message_in(struct block* block,
     if (index == 0) {
         trace_from_frame(&block->trace, frame);
         block->priority = frame_priority(frame);
+        block->is_publication = frame->addressing == TO_PUBSUB;
+        block->is_acknowledged = block->is_publication || (frame->flags & ACKNOWLEDGE) != 0;
     }
     stored->message = (ph_message){.from = frame->from,
                                    .to = frame->to,
@@ -70,6 +72,14 @@ ph_message* message_copy(const struct frame* frame, const char* capability) {
 
 ph_message* message_of_text(const char* capability, const void* data, size_t bytes) {
     return message_copy(&(struct frame){.data = data, .bytes = bytes}, capability);
+}
+
+size_t count_acknowledged(const struct stored* first) {
+    size_t count = 0;
+    for (; first != NULL; first = first->next) {
+        count += is_acknowledged(&first->message) ? 1 : 0;
+    }
+    return count;
 }
 
 struct job* job_hold(struct job* job) {
@@ -103,6 +113,10 @@ void ph_free(ph_message* message) {
             memory_return(block);
         }
     }
+}
+
+bool ph_is_publication(const ph_message* message) {
+    return block_of(message)->is_publication;
 }
 
 bool ph_wants_reply(const ph_message* message) {

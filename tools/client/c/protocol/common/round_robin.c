@@ -302,6 +302,18 @@ struct stored_list inbox_take(ph_core* core, unsigned account, size_t most, uint
     return batch;
 }
 
+size_t ph_core_unread(const ph_core* core) {
+    size_t count = 0;
+    const struct link* const paths = &core->deliveries.paths_by_age;
+    for (const struct link* at = paths->next; at != paths; at = at->next) {
+        const struct sender* const sender = &CONTAINER_OF(at, struct path, by_age)->sender;
+        for (unsigned account = 0; account < ACCOUNTS; ++account) {
+            count += count_acknowledged(sender->waiting[account].first);
+        }
+    }
+    return count;
+}
+
 struct stored_list inbox_take_all(ph_core* core) {
     assert(core->closing);
     struct stored_list all = {NULL, NULL};

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /* Pings that a provider sends to its callers after it has drained, before it exits. A request that
- * must not run twice can go to another provider only after the first provider has refused it, and
- * that needs the first provider alive. A caller therefore withholds the ping's ACK while it has
- * such a request unacknowledged, and the provider waits for that ACK. */
+ * must not run twice, or a plain message, can go to another provider only after the first provider
+ * has refused it, and that needs the first provider alive. A caller therefore withholds the ping's
+ * ACK while it has such a request unacknowledged, and the provider waits for that ACK. */
 #include "protocol/deliveries/deliveries.h"
 #include "protocol/transport/transport.h"
 
@@ -57,7 +57,7 @@ bool closing_ping_accept(struct path* provider, uint64_t now) {
         const struct delivery* const each = CONTAINER_OF(at, struct delivery, route.in_path);
         const bool needs_refusal =
             !is_retryable(each) || (each->retry_policy == PH_NEVER && is_for_any(each));
-        if (each->role == ROLE_REQUEST && each->state != ACCEPTED && needs_refusal) {
+        if (each->role <= ROLE_REQUEST && each->state != ACCEPTED && needs_refusal) {
             return false;
         }
     }

@@ -15,7 +15,7 @@ static const uint64_t kDetection = 2000 * MS;
 static bool is_last_retry(const struct delivery* request) {
     return request->is_standalone && is_for_any(request) && !is_redirected(request) &&
            request->copies.maybe_elsewhere && request->retries_left == 0 &&
-           request->retry_policy != PH_NEVER && !request->has_left_silent_provider;
+           request->retry_policy >= PH_IF_SILENT && !request->has_left_silent_provider;
 }
 
 bool last_retry_must_wait(const ph_core* core, const struct delivery* request) {

@@ -24,6 +24,9 @@ bool verdicts_error(ph_core* core, struct delivery* delivery, const struct frame
 /* Records what any frame of a peer shows: that it is there, and what it understands. */
 void peer_take_frame(const ph_core* core, const struct frame* frame, struct path* peer);
 void acks_take_frame(ph_core* core, const struct frame* frame, struct path* peer);
+/* A basic client, which sends no ACKs, may confirm a one-way message by a reply with its ids.
+ * Returns whether `reply` was such a confirmation. */
+bool acks_take_confirmation(ph_core* core, const struct frame* reply, struct path* peer);
 /* Records the incarnation (the random id of a running client) that a peer states, and handles the
  * peer's restart if it has changed. False: the incarnation is 0, or belongs to the peer's previous
  * process. */

@@ -43,7 +43,8 @@ static uint64_t next_list_at(const ph_core* core, const struct feed* feed, bool 
     if (!feed->unconfirmed && !outcome_may_lack_subscribers(feed, core->now)) {
         return NEVER;
     }
-    const uint64_t idle = feed->listing_at - min_u64(feed->listing_at, feed->sent_at);
+    const uint64_t idle =
+        feed->cause != 0 ? 0 : feed->listing_at - min_u64(feed->listing_at, feed->sent_at);
     const uint64_t interval =
         max_u64(max_u64(kIdleList, subscribers_refresh(feed)), min_u64(idle / 8, kIdleListMax));
     return max_u64(feed->sent_at + LAZY_MS * MS,
@@ -54,7 +55,7 @@ bool outcome_review(ph_core* core, struct feed* feed, struct awaited awaited, ui
     const bool lacks_list = feed->covered < feed->unsent.position;
     /* Any page of any subscriber list counts as progress: the feed's query may have many pages, or
      * wait behind other queries. */
-    const bool is_paging = lacks_list && feed->listing;
+    const bool is_paging = lacks_list && feed->listing && feed->cause == 0;
     const uint64_t progress_at =
         max_u64(max_u64(feed->sent_at, feed->progress_at), is_paging ? core->feeds.page_at : 0);
     feed->unconfirmed = lacks_list || awaited.from != NEVER;
@@ -63,8 +64,8 @@ bool outcome_review(ph_core* core, struct feed* feed, struct awaited awaited, ui
     const uint64_t until =
         max_u64(feed->unconfirmed ? progress_at + CONFIRM_WAIT_MS * MS : 0, closing_until);
     const bool waits = core->now < until;
-    const uint64_t list_at =
-        next_list_at(core, feed, (waits && awaited.overdue) || core->now < closing_until);
+    const uint64_t list_at = next_list_at(
+        core, feed, (waits && (awaited.overdue || feed->cause != 0)) || core->now < closing_until);
     if (core->now >= list_at) {
         subscribers_list(core, feed, 0);
     }
@@ -92,14 +93,15 @@ static bool take_failure(struct feed* feed) {
     return fails;
 }
 
-bool feeds_take_failure(ph_core* core) {
+ph_error feeds_take_failure(ph_core* core) {
     const struct link* const all = &core->feeds.by_age;
-    bool fails = false;
+    ph_error failure = core->feeds.failure;
+    core->feeds.failure = PH_OK;
     for (struct link* at = all->next; at != all; at = at->next) {
         struct feed* const feed = CONTAINER_OF(at, struct feed, by_age);
-        fails |= !feed->unsettled && take_failure(feed);
+        failure = !feed->unsettled && take_failure(feed) ? PH_NO_ANSWER : failure;
     }
-    return fails;
+    return failure;
 }
 
 void outcome_close(ph_core* core, struct feed* feed) {
@@ -109,7 +111,6 @@ void outcome_close(ph_core* core, struct feed* feed) {
     }
     deliveries_lost(core, 1, PH_NO_ANSWER);
     if (core->for_binding) {
-        ph_message* const name = message_of_text(feed->to.capability, NULL, 0);
-        core_event(core, &(ph_event){.kind = EVENT_UNSENT, .error = PH_NO_ANSWER, .message = name});
+        losses_tell_binding(core, feed, PH_NO_ANSWER);
     }
 }

@@ -148,7 +148,7 @@ uint64_t sharing_decide(ph_core* core, struct feed* feed, struct member* member)
     }
     if (survey.miss >= quorum && !is_laggard) {
         if (feed->covered <= member->next) {
-            return await_list(core, feed, member);
+            return feed->cause == 0 ? await_list(core, feed, member) : 0;
         }
         member->shares_repairs = true;
         frame->shared_rounds += frame->shared_rounds < BACKOFF_STEPS ? 1 : 0;

@@ -206,7 +206,7 @@ void subscribers_review(ph_core* core, struct feed* feed) {
         .awaited.from = NEVER};
     feed->debt -= min_u64(feed->debt, review.elapsed / 10);
     feed->unconfirmed_members = feed->basic = 0;
-    feed->has_laggards = !feed->has_list;
+    feed->has_laggards = !feed->has_list || feed->cause != 0;
     feed->is_repairing = false;
     for (size_t i = 0; i < feed->member_count; ++i) {
         struct member* const member = &feed->members[i];

@@ -215,9 +215,17 @@ bool outcome_may_lack_subscribers(const struct feed* feed, uint64_t now);
 void outcome_close(ph_core* core, struct feed* feed);
 /* Whether a feed still awaits ACKs for messages published before the last feeds_hurry(). */
 bool feeds_are_flushing(const ph_core* core);
-/* Called at the end of a flush. Returns whether any feed has given up waiting for its subscribers
- * to confirm its messages. Each failure is returned once. */
-bool feeds_take_failure(ph_core* core);
+/* Called at the end of a flush. PH_NO_ANSWER: a feed has given up waiting for its subscribers to
+ * confirm its messages. Other errors come from feed_losses.c. Each failure is returned once. */
+ph_error feeds_take_failure(ph_core* core);
+
+/* --- feed_losses.c --- */
+
+void losses_tell_binding(ph_core* core, const struct feed* feed, ph_error error);
+/* A router's fan-out limit has kept message `number` from some subscribers. */
+void losses_left_out(ph_core* core, struct feed* feed, uint64_t number);
+/* The latest subscriber list shows that all live subscribers reject this agent's tenant. */
+void losses_rejected(ph_core* core, struct feed* feed, enum rejection rejection);
 
 /* --- feed_sharing.c --- */
 

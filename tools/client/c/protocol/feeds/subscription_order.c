@@ -88,6 +88,7 @@ static void hand_over(ph_core* core, struct subscription* subscription, struct b
     const uint64_t first =
         (uint64_t)subscription->id << NUMBER_BITS | number_at(subscription->next);
     block_name(block, subscription->to.capability);
+    block->is_publication = true;
     block->missed = subscription->missed;
     subscription->missed = 0;
     for (unsigned i = 0; i < count; ++i) {

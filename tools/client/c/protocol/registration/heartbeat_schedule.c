@@ -178,6 +178,7 @@ uint64_t schedule_plan_refused(ph_core* core, uint64_t now) {
 static void detect_queue(struct heartbeat_schedule* schedule, uint64_t now) {
     const uint64_t base = schedule->base_rtt, rtt = max_u64(schedule->rtt, 1);
     schedule->base_rtt = base == 0 || rtt < base ? rtt : base + (rtt - base) / 128;
+    schedule->least_rtt = least_after(&schedule->expiry, schedule->least_rtt, (double)rtt, 0, now);
     if (rtt > schedule->base_rtt + QUEUE_DELAY_MS * MS) {
         schedule->queued_until = now + kQueueMemory;
     }

@@ -98,8 +98,8 @@ bool changes_hand_over(ph_core* core, const char* name) {
     const size_t before = offers->wanted.count;
     for (size_t i = before; i-- != 0;) {
         const struct offer offer = offers->wanted.each[i];
-        if (offer_covers(&offer, name) && offers_insert(&offers->handed_over, &offer) &&
-            offers_withdraw(offers, &offer)) {
+        if (offer.serves && offer_covers(&offer, name) &&
+            offers_insert(&offers->handed_over, &offer) && offers_withdraw(offers, &offer)) {
             changes_forget_offer(core, offer.name);
         }
     }
@@ -114,7 +114,7 @@ bool changes_only_add(const struct offers* offers) {
     for (size_t i = 0; only_adds && i < sent->count; ++i) {
         const struct offer *const before = &sent->each[i], *const now = &wanted->each[i];
         only_adds = strcmp(before->name, now->name) == 0 && before->priority == now->priority &&
-                    before->weight == now->weight;
+                    before->weight == now->weight && before->serves == now->serves;
     }
     return only_adds;
 }

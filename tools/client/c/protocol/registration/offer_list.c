@@ -15,6 +15,9 @@ enum { ASKED_NAMES = 1024 };
 
 enum { TLV_ANNOUNCED = 71, ANNOUNCED_MAX = 63 };
 
+/* It marks the preceding offer. A router that skips it sees the least preferred provider. */
+enum { TLV_SUBSCRIPTION = 76, SUBSCRIPTION_PRIORITY = 0, SUBSCRIPTION_WEIGHT = 1 };
+
 enum { WITHDRAWN_MAX = 256 };
 
 struct asked_name {
@@ -38,6 +41,15 @@ bool offer_covers(const struct offer* offer, const char* name) {
 bool offers_cover(const struct offer_list* list, const char* name) {
     for (size_t i = 0; i < list->count; ++i) {
         if (offer_covers(&list->each[i], name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool offers_serve(const struct offer_list* list, const char* name) {
+    for (size_t i = 0; i < list->count; ++i) {
+        if (list->each[i].serves && offer_covers(&list->each[i], name)) {
             return true;
         }
     }
@@ -70,7 +82,14 @@ bool offers_insert(struct offer_list* list, const struct offer* offer) {
     return true;
 }
 
-bool offers_put(struct offers* offers, const struct offer* offer) {
+bool offers_put(struct offers* offers, struct offer* offer) {
+    const struct offer* const held = offers_find(&offers->wanted, offer->name);
+    if (held != NULL) {
+        const bool subscribes = offer->subscribes || held->subscribes;
+        *offer = offer->serves ? *offer : *held;
+        offer->subscribes = subscribes;
+    }
+    offers->has_subscribed |= offer->subscribes;
     if (offer->pattern && offers->asked == NULL) {
         offers->asked = calloc(ASKED_NAMES, sizeof *offers->asked);
         if (offers->asked == NULL) {
@@ -107,7 +126,7 @@ bool offers_open(struct offers* offers, const char* const* capabilities) {
     atomic_init(&offers->requests->holders, 1);
     for (const char* const* at = capabilities; at != NULL && *at != NULL; ++at) {
         struct offer offer;
-        if (!offer_from_text(&offer, *at) || !offers_put(offers, &offer)) {
+        if (!offer_or_subscription_from_text(&offer, *at) || !offers_put(offers, &offer)) {
             return false;
         }
     }
@@ -180,16 +199,19 @@ uint8_t* write_announcement(const struct offer_list* list, size_t first, uint8_t
 }
 
 size_t offer_tlv_bytes(const struct offer* offer) {
-    return (offer->pattern ? 7 : 6) + strlen(offer->name);
+    return (offer->pattern ? 7 : 6) + strlen(offer->name) + (offer->serves ? 0 : 2);
 }
 
 uint8_t* write_offer(const struct offer* offer, uint8_t* at) {
-    at = begin_tlv(at, offer->pattern ? TLV_PATTERN : TLV_OFFER, offer_tlv_bytes(offer) - 2);
+    const size_t length = strlen(offer->name);
+    at = begin_tlv(at, offer->pattern ? TLV_PATTERN : TLV_OFFER, (offer->pattern ? 5 : 4) + length);
     if (offer->pattern) {
         *at++ = GLOB;
     }
-    return write_bytes(
-        write16(write16(at, offer->priority), offer->weight), offer->name, strlen(offer->name));
+    at = write16(at, offer->serves ? offer->priority : SUBSCRIPTION_PRIORITY);
+    at = write16(at, offer->serves ? offer->weight : SUBSCRIPTION_WEIGHT);
+    at = write_bytes(at, offer->name, length);
+    return offer->serves ? at : begin_tlv(at, TLV_SUBSCRIPTION, 0);
 }
 
 uint8_t* write_settings(const ph_core* core, uint8_t* at) {
@@ -245,10 +267,12 @@ static const char* offered_name(const struct offer_list* list, const ph_id* id) 
     return NULL;
 }
 
-bool offers_withdrawn(const struct offers* offers, const char* name) {
-    return offers_cover(&offers->withdrawn, name) && !offers_cover(&offers->wanted, name) &&
+bool offers_refuse(const struct offers* offers, const char* name, bool is_acknowledged) {
+    const bool is_known = offers_cover(&offers->wanted, name) ||
+                          (is_acknowledged && offers_cover(&offers->withdrawn, name));
+    return is_known && !offers_serve(&offers->wanted, name) &&
            !(has_pending_changes(offers) &&
-             (offers_cover(&offers->accepted, name) || offers_cover(&offers->sent, name)));
+             (offers_serve(&offers->accepted, name) || offers_serve(&offers->sent, name)));
 }
 
 /* For a frame addressed to the agent's id, returns the capability name in its TLV_NAME. Returns ""
@@ -264,8 +288,8 @@ static const char* name_said(struct offers* offers, const struct frame* frame) {
         return NULL;
     }
     *write_bytes(offers->said, said, length) = 0;
-    return offers_cover(&offers->wanted, offers->said) ||
-                   offers_cover(&offers->handed_over, offers->said)
+    return offers_serve(&offers->wanted, offers->said) ||
+                   offers_serve(&offers->handed_over, offers->said)
                ? offers->said
                : NULL;
 }

@@ -6,6 +6,7 @@
  * waits for a subscriber (feeds/feed_list.c). */
 #include "protocol/common/common.h"
 #include "protocol/registration/registration.h"
+#include "protocol/stats/stats.h"
 
 static const uint64_t kHeartbeatGap = 3000 * MS;
 /* A gap of this length between `ack` frames counts as an outage if the agent had to register again.
@@ -20,7 +21,8 @@ static const uint64_t kNoticeDuplicates = 2250 * MS;
 
 static void note_outage(ph_core* core, uint64_t now) {
     struct reachability* const state = &core->registration.reachability;
-    if (core->offers.wanted.count != 0) {
+    if (core->offers.wanted.count != 0 || state->notice != NOT_OWED) {
+        state->notice = NOT_OWED;
         state->notify_at = now + kNoticeDelay;
         state->duplicates_until =
             now + kNoticeDuplicates; /* the router may report the same outage */
@@ -74,6 +76,27 @@ static bool take_drain(ph_core* core, const struct frame* router_ack) {
     return was_drained && !core->slots.is_drained && !core->offers.draining;
 }
 
+/* A router reports an outage at its end, and only to the sessions that it still has. */
+void reachability_follow_outage(ph_core* core, const struct frame* router_ack, uint8_t asked) {
+    struct registration* const r = &core->registration;
+    struct reachability* const state = &r->reachability;
+    const bool subscribes = core->offers.wanted.count != 0 && r->leave_by == 0;
+    const uint8_t* const token = payload_tlv(router_ack, TLV_STATS_TOKEN, 4);
+    if (state->notice != NOT_OWED && asked == TYPE_REGISTER &&
+        (r->returning || (token != NULL && read32(token) != core->stats.token))) {
+        state->notice = OWED_BY_CLIENT;
+    }
+    if ((router_ack->flags & UNREACHABLE) != 0 && (subscribes || state->was_subscriber)) {
+        state->notice = state->notice == NOT_OWED ? OWED_BY_ROUTER : state->notice;
+    } else if (state->notice == OWED_BY_CLIENT) {
+        state->is_cut_off = false; /* or its end would count as another outage */
+        note_outage(core, core->now);
+    } else if (subscribes) {
+        state->notice = NOT_OWED;
+    }
+    state->was_subscriber = subscribes || (state->was_subscriber && asked == TYPE_HEARTBEAT);
+}
+
 void reachability_take_router_ack(ph_core* core,
                                   const struct frame* router_ack,
                                   uint8_t asked,
@@ -88,21 +111,21 @@ void reachability_take_router_ack(ph_core* core,
      * detected here. */
     const bool drain_has_ended =
         take_drain(core, router_ack) && asked == TYPE_REGISTER && now >= state->duplicates_until;
-    if (r->state == PH_NEW) {
-        return;
-    }
-    if (was_removed || drain_has_ended || gap >= gap_limit(r, router_ack, asked)) {
+    if (r->state != PH_NEW &&
+        (was_removed || drain_has_ended || gap >= gap_limit(r, router_ack, asked))) {
         note_outage(core, now);
     }
     if (asked == TYPE_HEARTBEAT) {
         const bool is_cut_off = condition_in(router_ack, WELL) == CUT_OFF;
         if (!state->is_cut_off) {
             state->connected_at = r->schedule.renewed_at;
-        } else if (!is_cut_off && now >= state->connected_at + kHeartbeatGap) {
-            note_outage(core, now);
+        } else if (!is_cut_off && now >= state->connected_at + kHeartbeatGap &&
+                   core->offers.wanted.count != 0) {
+            state->notice = OWED_BY_CLIENT; /* once the router, too, sees the outage's end */
         }
         state->is_cut_off = is_cut_off;
     }
+    reachability_follow_outage(core, router_ack, asked);
 }
 
 bool reachability_take_notice(ph_core* core, const struct frame* error, uint64_t now) {
@@ -119,12 +142,18 @@ bool reachability_take_notice(ph_core* core, const struct frame* error, uint64_t
 
 uint64_t reachability_due(ph_core* core, uint64_t now) {
     struct reachability* const state = &core->registration.reachability;
+    const bool ends = core->registration.leave_by != 0 || core->registration.state >= PH_REFUSED;
+    const bool unsubscribes = ends || core->offers.wanted.count == 0;
+    if (unsubscribes && state->notice != NOT_OWED) {
+        note_outage(core, now);
+    }
     if (state->notify_at == 0) {
         return NEVER;
     }
-    if (now < state->notify_at && !core->closing) {
+    if (now < state->notify_at && !core->closing && !ends) {
         return state->notify_at;
     }
+    state->was_subscriber &= !unsubscribes;
     state->notify_at = 0;
     ++state->outages;
     if (core->for_binding) {

@@ -2,6 +2,7 @@
 /* Events queued for the application, and the calls whose results it awaits. */
 #pragma once
 
+#include "frames/frame.h"
 #include "protocol/base/containers.h"
 
 /* What identifies a message. */
@@ -21,6 +22,8 @@ struct key {
 #define EVENT_ROOM ((ph_event_kind)(PH_PARTS + 4))
 /* A pub/sub message, or a reply if the event names no capability, was not delivered. */
 #define EVENT_UNSENT ((ph_event_kind)(PH_PARTS + 5))
+/* Plain messages have failed; see RECORD_LOST. */
+#define EVENT_LOST ((ph_event_kind)(PH_PARTS + 6))
 
 /* How far a call had got when it timed out. */
 enum timeout_cause {
@@ -31,6 +34,8 @@ enum timeout_cause {
     ROUTER_SILENT,
     STILL_QUEUED,
     STILL_RUNNING,
+    /* Only in RECORD_LOST: the destination has never sent an ACK, so it may be a basic client. */
+    NEVER_ACKS,
 };
 
 /* Whether an application has received the message of a call that has failed. */
@@ -84,6 +89,22 @@ struct receipts {
     size_t unawaited;
 };
 
+/* A plain message is one that is sent with PH_ONCE: it is acknowledged, goes to no second process,
+ * and has no receipt. */
+struct plain_messages {
+    /* A flush starts a new round, and waits for the deliveries of earlier rounds. */
+    uint32_t round;
+    size_t open, open_in_round; /* deliveries: all, and those of the current round */
+    ph_id last_to;              /* the destination of the latest message */
+    uint64_t switched_at;       /* when that last changed; 0 if never */
+    /* Failures that the application has not been warned of yet, and the first of them. */
+    size_t untold;
+    ph_address untold_to;
+    ph_error untold_error;
+    uint64_t tells_at; /* earliest time of the next warning */
+    bool never_acks;   /* a failure since ph_core_failure() had the cause NEVER_ACKS */
+};
+
 /* Scatter-gather calls whose results the application has not taken. */
 struct gatherings {
     /* Scatter-gather calls (`all`) and their individual requests (`calls`), each keyed by
@@ -103,8 +124,8 @@ struct call {
      * without a ph_context. */
     bool tells_undelivered;
     uint64_t timeout;
-    /* With NO_RECEIPT, a one-way message ignores `timeout`, and instead times out after
-     * IDLE_TIMEOUT_MS without an ACK. */
+    /* With NO_RECEIPT, a one-way message times out only after `timeout` without an ACK; if that is
+     * 0, after IDLE_TIMEOUT_MS. */
     enum receipt_kind receipt;
 };
 
@@ -123,6 +144,7 @@ struct outgoing {
     size_t bytes;
     uint64_t conversation;
     bool has_conversation, acknowledge;
+    bool is_plain; /* with `acknowledge`: see struct plain_messages */
     uint8_t priority;
     uint64_t timeout; /* microseconds; 0: keep sending as long as the receiver sends ACKs */
     /* Asks for an event with the delivery's result; may be NULL. This struct owns the receipt until
@@ -134,6 +156,23 @@ struct outgoing {
     const ph_header* headers; /* NULL: none */
     bool waits;               /* wait for an absent destination instead of failing */
 };
+
+static inline bool is_plain_send(const ph_address* to, ph_flags flags) {
+    return flags == PH_ONCE && addressing_in(to) != TO_PUBSUB;
+}
+
+static inline struct outgoing outgoing_of(const ph_address* to,
+                                          const void* data,
+                                          size_t bytes,
+                                          ph_flags flags) {
+    const bool is_plain = is_plain_send(to, flags);
+    return (struct outgoing){.to = to,
+                             .data = data,
+                             .bytes = bytes,
+                             .acknowledge = is_plain || (flags & PH_ACKNOWLEDGE) != 0,
+                             .is_plain = is_plain,
+                             .priority = PH_MESSAGE_NORMAL};
+}
 
 /* Whether two timeouts are close enough for their messages to share a frame, and so a deadline. */
 static inline bool is_same_timeout(uint64_t a, uint64_t b) {

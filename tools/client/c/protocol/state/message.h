@@ -150,7 +150,9 @@ struct block {
     /* Whether handlers served messages to the agent's id (inbox.serves_id) when the block entered
      * the inbox. */
     bool was_served;
-    bool announces_slot; /* a reply with the bit FREE_SLOT */
+    bool is_publication;
+    bool is_acknowledged; /* its sender is told that it has arrived */
+    bool announces_slot;  /* a reply with the bit FREE_SLOT */
     uint8_t priority;
     char capability[NAME_MAX_BYTES + 1];
     struct stored stored[];
@@ -158,6 +160,11 @@ struct block {
 
 static inline struct block* block_of(const ph_message* message) {
     return CONTAINER_OF(message, struct stored, message)->block;
+}
+
+/* Whether this is a one-way message that its sender takes for delivered. */
+static inline bool is_acknowledged(const ph_message* message) {
+    return message->performative != REQUEST && block_of(message)->is_acknowledged;
 }
 
 /* The size of a message's data plus its headers. */

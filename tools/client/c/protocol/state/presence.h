@@ -45,12 +45,17 @@ struct presence {
     /* Random ids of the peer's running client and of the one before its restart; 0 if unknown. */
     uint32_t incarnation, previous_incarnation;
     uint64_t incarnation_at; /* when the peer last stated its incarnation */
-    uint64_t closed_at;      /* when it announced that it deregisters */
-    bool is_closing;         /* it has sent a closing ping, and still drains */
+    uint64_t known_since;    /* when it first did */
+    /* Until this time, another process may have received messages for the peer's id. 0 unless the
+     * peer has restarted or has stated its age. */
+    uint64_t took_over_at;
+    uint64_t closed_at; /* when it announced that it deregisters */
+    bool is_closing;    /* it has sent a closing ping, and still drains */
 
     /* From the routers. */
     ph_error code; /* their latest error; cleared by an ACK */
     bool unreachable;
+    uint8_t cause; /* why they may not know all providers of the capability (TLV_CAUSE), or 0 */
     /* Routers have forgotten the agent, but it may be alive: its lease ended, or its router
      * failed. */
     bool lapsed;
@@ -97,10 +102,17 @@ static inline enum process presence_incarnation(struct presence* peer, uint32_t 
     }
     peer->previous_incarnation = peer->incarnation;
     peer->incarnation = id;
-    peer->incarnation_at = now;
+    peer->incarnation_at = peer->known_since = now;
+    peer->took_over_at = peer->previous_incarnation != 0 ? now : 0;
     peer->closed_at = 0;
     peer->is_closing = false;
     return peer->previous_incarnation == 0 ? PROCESS_FIRST : PROCESS_RESTARTED;
+}
+
+/* The peer's process states how long it has had its id. A delayed statement errs towards now. */
+static inline void presence_age(struct presence* peer, uint64_t age, uint64_t now) {
+    const uint64_t at = now > age ? now - age : 1;
+    peer->took_over_at = peer->took_over_at != 0 ? min_u64(peer->took_over_at, at) : at;
 }
 
 /* The evidence has been weighed, after errors of the routers. */
@@ -136,6 +148,7 @@ static inline void presence_trouble(struct presence* peer, uint64_t now) {
 struct absence {
     ph_error code;
     bool unreachable;
+    uint8_t cause;
     bool is_uncertain; /* the router may merely lack the agent; see may_lack_agents() */
     bool is_for_agent; /* not for a capability */
     bool was_silent;   /* the agent had stopped responding before */
@@ -155,6 +168,7 @@ static inline void presence_router_error(struct presence* peer,
     peer->code = error->code;
     peer->code_at = now;
     peer->unreachable = error->unreachable;
+    peer->cause = error->cause;
     if (error->is_uncertain) {
         peer->lapsed |= error->is_for_agent && error->code == PH_UNKNOWN_AGENT;
         peer->denied_at = NEVER;

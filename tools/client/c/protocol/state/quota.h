@@ -82,6 +82,7 @@ struct sender {
     /* When the sender last probed this agent to select a provider or find a free slot; 0 if
      * never. */
     uint64_t selected_at;
+    bool uses_offer; /* it has sent a message to a capability of this agent */
     struct caller_queue queue;
     /* The sender has chosen a conversation id for messages to a capability of this agent. */
     bool has_conversation;

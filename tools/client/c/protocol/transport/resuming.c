@@ -82,10 +82,10 @@ void fragments_continue(ph_core* core, struct delivery* delivery, const struct r
     delivery_enqueue(core, delivery, resumes);
 }
 
-void fragments_answered(ph_core* core, struct delivery* request, const struct path* peer) {
+void fragments_answered(ph_core* core, struct delivery* request, struct path* peer) {
     request->path->congestion.rtt.basic = peer->features.basic;
     outage_note_ack(core, request, peer);
-    fragments_arrived(core, request, NULL, 1, NEVER);
+    fragments_arrived(core, request, NULL, (struct ack_timing){peer, 1, NEVER});
 }
 
 void path_resume(ph_core* core, struct path* peer) {

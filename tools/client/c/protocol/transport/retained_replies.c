@@ -71,7 +71,8 @@ void reply_asked_again(ph_core* core, const struct frame* request) {
 
 void retained_reply_acked(const ph_core* core, const struct delivery* reply, uint64_t delay) {
     const uint64_t rtt = core->now - reply->copies.first_at;
-    rtt_sample(&reply->path->congestion.rtt, (double)rtt, (double)delay);
+    struct congestion* const flow = &reply->path->congestion;
+    rtt_sample(&flow->rtt, (double)rtt, (double)delay, flow->in_flight, core->now);
 }
 
 void retained_replies_retransmit(ph_core* core, struct path* caller) {
