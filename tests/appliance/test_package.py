@@ -32,7 +32,7 @@ from vm.initramfs import libraries as libraries_of
 
 INSTALL = "apt-get install --yes"
 ROUTER = "/packages/posthaste_*.deb /packages/posthastectl_*.deb"
-LINK = "/packages/posthaste-link_*.deb /packages/libposthaste1_*.deb"
+LINK = "/packages/posthaste-link_*.deb /packages/libposthaste2_*.deb"
 GATE = "/packages/posthaste-gate_*.deb"
 DOCUMENTS = "usr/share/doc/posthaste"
 CALLER = "connect test/web --trust-anyone --listen 3001"
@@ -187,7 +187,7 @@ def test_a_program_keeps_its_cpp_library_to_itself(debian: Container, name: str)
 
 
 def test_the_c_library_needs_only_glibc(debian: Container) -> None:
-    library = debian.root / "usr/lib/x86_64-linux-gnu/libposthaste.so.1"
+    library = debian.root / "usr/lib/x86_64-linux-gnu/libposthaste.so.2"
     needs = re.findall(r"(?:NEEDED|R(?:UN)?PATH) +(\S+)", run("objdump", "-p", library).stdout)
     assert set(needs) - {"ld-linux-x86-64.so.2", "libm.so.6"} == {"libc.so.6"}
 
@@ -243,7 +243,7 @@ def test_all_that_is_installed_has_one_version(debian: Container) -> None:
     assert version.startswith(f"{RELEASE}+")
     assert debian.output("python3 -c 'import posthaste; print(posthaste.__version__)'") == RELEASE
     libraries = debian.root / "usr/lib/x86_64-linux-gnu"
-    assert (libraries / "libposthaste.so.1").readlink().name == f"libposthaste.so.{RELEASE}"
+    assert (libraries / "libposthaste.so").readlink().name == "libposthaste.so.2"
     assert f"\nVersion: {RELEASE}\n" in (libraries / "pkgconfig/posthaste.pc").read_text()
     for name in "posthaste-config.cmake", "posthaste-config-version.cmake":
         assert RELEASE in (libraries / "cmake/posthaste" / name).read_text()
@@ -262,7 +262,7 @@ def test_the_client_packages_are_written(packages: pathlib.Path, suffix: str) ->
 def test_the_python_package_has_its_own_library(debian: Container) -> None:
     source = "import posthaste.library, posthaste_client; print(posthaste.library.path())"
     assert debian.output(f"python3 -c '{source}'") == \
-        "/usr/lib/python3/dist-packages/posthaste/libposthaste.so.1"
+        "/usr/lib/python3/dist-packages/posthaste/libposthaste.so.2"
     assert "libwslay" not in debian.output("dpkg --listfiles python3-posthaste")
 
 

@@ -20,6 +20,7 @@ RUN = pathlib.Path(__file__).resolve().parents[1] / "history/run.py"
 FAULT, REPAIR, END = 20.0, 40.0, 130.0
 PAIR = ("py-shared", "c-list")
 PUBLISHER, SUBSCRIBER = "c-shared.0", "c-list.0"
+OTHER_SUBSCRIBERS = ("py-shared", "py-list", "py-spare", "c-shared-nat")
 
 
 class Story:
@@ -57,7 +58,7 @@ class Story:
 
     def publish(self, at, *arrivals, sender="c-shared"):
         """SUBSCRIBER gets the message at these times, and each other subscriber once."""
-        self.call(at, "sent", ("py-shared.0", at), ("py-list.0", at),
+        self.call(at, "sent", *((f"{name}.0", at) for name in OTHER_SUBSCRIBERS),
                   *((SUBSCRIBER, when) for when in arrivals), sender=sender, kind="all",
                   to="a/work", seconds=0.0)
 
@@ -103,6 +104,58 @@ def test_a_request_gets_no_more_retries_than_its_caller_allows(story):
     assert story.found() == ["twice"]
 
 
+@pytest.mark.parametrize("kind, found", [
+    ("request", ["twice"]), ("plain-send", ["twice"]), ("send", []), ("bare-send", [])])
+def test_by_default_a_message_reaches_no_second_process(story, kind, found):
+    story.restart("c-list", 21.2)
+    story.call(21.0, "ok", ("c-list.0", 21.1), ("c-list.1", 21.3), kind=kind)
+    assert story.found() == found
+
+
+@pytest.mark.parametrize("lines, found", [
+    ([], ["lost"]), ([(68.0, "done", "LABEL unsure")], ["timeout"]), ([(70.0, "killed")], []),
+    ([(62.0, "closing"), (62.0, "unread", "0"), (62.0, "killed")], ["lost"])])
+def test_the_loss_of_a_plain_send_must_be_reported(story, lines, found):
+    story.call(60.0, "accepted", kind="plain-send", seconds=0.0)
+    for at, word, *rest in lines:
+        story.record.add_line("py-shared.0", at, word,
+                              "".join(rest).replace("LABEL", [*story.record.calls][-1]))
+    assert story.found() == found
+
+
+@pytest.mark.parametrize("reads_at_once, found", [(False, []), (True, ["lost"])])
+def test_a_receiver_that_crashes_may_lose_what_it_holds(story, reads_at_once, found):
+    story.record.processes["c-list.0"].reads_at_once = reads_at_once
+    story.call(60.0, "accepted", kind="plain-send", seconds=0.0)
+    story.restart("c-list", 60.5)
+    story.record.processes["c-list.1"].reads_at_once = True
+    assert story.found() == found
+
+
+@pytest.mark.parametrize("unread, found", [("2", []), ("1", ["lost"]), ("0", ["lost", "lost"])])
+def test_a_receiver_that_closes_must_count_what_it_holds(story, unread, found):
+    story.call(60.0, "accepted", kind="plain-send", seconds=0.0)
+    story.call(60.0, "ok", seconds=0.1)
+    for line in (("closing",), ("unread", unread), ("killed",)):
+        story.record.add_line("c-list.0", 60.5, *line)
+    assert story.found() == found
+
+
+@pytest.mark.parametrize("unread, found", [("1", []), ("0", ["gave up"])])
+def test_a_message_of_a_failed_flush_may_be_among_the_unread(story, unread, found):
+    story.call(60.0, "unsure", kind="plain-send", to="a/work")
+    for line in (("closing",), ("unread", unread), ("killed",)):
+        story.record.add_line("c-list.0", 60.7, *line)
+    assert story.found() == found
+
+
+@pytest.mark.parametrize("receiver, found", [("c-list.0", []), ("c-shared-nat.0", ["misrouted"])])
+@pytest.mark.parametrize("kind", ["request", "plain-send", "bare-send"])
+def test_a_subscriber_is_no_provider(story, kind, receiver, found):
+    story.call(60.0, "ok", (receiver, 60.1), kind=kind, to="a/work")
+    assert story.found() == found
+
+
 @pytest.mark.parametrize("retries, seconds, found", [
     ("2 if-silent", 2.5, []), ("2 if-silent", 1.5, ["twice"]), ("2", 2.5, ["twice"])])
 def test_a_caller_may_allow_a_retry_after_silence(story, retries, seconds, found):
@@ -116,6 +169,49 @@ def test_a_caller_may_allow_a_retry_after_silence(story, retries, seconds, found
 def test_a_request_may_fail_once_crashes_have_used_up_its_retries(story, retries, crash, found):
     story.restart("c-list", crash)
     story.call(60.0, "failed", ("c-list.0", 60.1), kind="request", to="a/work", retries=retries)
+    assert story.found() == found
+
+
+@pytest.mark.parametrize("outcome, arrivals, found", [
+    ("failed", [], []), ("undelivered", [], ["gave up"]),
+    ("failed", [("py-list.0", 60.1)], ["gave up"])])
+def test_a_crash_fails_only_the_calls_that_it_may_have_taken(story, outcome, arrivals, found):
+    story.restart("c-list", 60.2)
+    story.call(60.0, outcome, *arrivals, kind="request", to="a/work")
+    assert story.found() == found
+
+
+@pytest.mark.parametrize("lines, found", [
+    (["ready: 2 ports"], []), (["store: 0 agents loaded", "ready: 2 ports"], ["gave up"]),
+    (["store: 7 agents loaded", "ready: 2 ports"], ["gave up"]),
+    (["0 agents are still registered from the last run", "ready: 2 ports"], ["gave up"]),
+    (["a new process is taking over: stopping immediately", "ready: 2 ports"], ["gave up"]),
+    (["1 agents are still registered from the last run", "ready: 2 ports", "ready: 2 ports"], [])])
+def test_a_search_may_fail_only_after_a_start_without_sessions(story, monkeypatch, lines, found):
+    log = [("r2", 0.0, " ready: 2 ports"), *(("r2", 60.1, f" {line}") for line in lines)]
+    monkeypatch.setattr(story.record, "log_lines", lambda: iter(log))
+    story.call(60.0, "failed the router may not know all providers; the message may have arrived",
+               kind="request", to="a/work")
+    assert story.found() == found
+
+
+@pytest.mark.parametrize("closes, starts, retries, found", [
+    (55.0, 59.5, "", []), (55.0, 59.5, "2", ["gave up"]), (55.0, 57.0, "", ["gave up"]),
+    (10.0, 59.5, "", ["gave up"])])
+def test_a_restored_session_may_fail_a_call(story, monkeypatch, closes, starts, retries, found):
+    monkeypatch.setattr(story.record, "log_lines", lambda: iter([("r2", starts, " ready: ")]))
+    story.record.add_line("c-list.0", closes, "closing")
+    story.restart("c-list", closes)
+    story.call(60.0, "failed", kind="request", to="a/work", retries=retries)
+    assert story.found() == found
+
+
+@pytest.mark.parametrize("fault, found", [("5% loss", []), ("reload", ["gave up"])])
+def test_only_a_fault_may_lose_the_acks_of_a_receiver_that_closes(fault, found):
+    story = Story(fault)
+    story.record.add_line("c-list.0", 21.2, "closing")
+    story.restart("c-list", 21.3)
+    story.call(21.0, "failed", ("c-list.0", 21.1), kind="plain-send", to="a/work")
     assert story.found() == found
 
 
@@ -208,7 +304,7 @@ def test_a_notice_covers_only_the_messages_of_one_publisher(story):
     story.publish(END - 1.0, sender="py-nat")
     assert story.found() == ["silent loss"]
     assert Report(story.record, []).pubsub_coverage() == (
-        "pub/sub: checked 14 of 15 copies (93.33%); delivered 12, subscriber notified 1, "
+        "pub/sub: checked 24 of 25 copies (96.00%); delivered 22, subscriber notified 1, "
         "lost silently 1, either end exited 1")
 
 
@@ -425,8 +521,7 @@ def test_no_stall_excuses_a_wrong_result():
     story.call(21.0, "ok", ("c-list.0", 21.1), kind="forbidden")
     story.call(21.0, "ok", ("py-nat.0", 21.1), sender="c-nat", to="py-nat")
     story.call(21.0, "undelivered", ("c-list.0", 21.1))
-    story.call(21.0, "sent", ("c-list.0", 21.1), ("py-list.0", 21.1), sender="c-shared", kind="all",
-               to="a/work")
+    story.publish(21.0)
     for at, arrival in ((22.0, 22.4), (22.1, 22.3)):
         story.call(at, "ok", ("c-list.0", arrival), conversation=7)
     for at, provider in ((24.0, "c-list.0"), (25.0, "py-list.0")):

@@ -15,9 +15,9 @@ from testing.toolchain import CLANGXX, gcc_library_option
 
 HEADERS = {"posthaste.h"}
 VERSION, = re.findall(r"^  version: '(.+)',", (ROOT / "meson.build").read_text(), flags=re.M)
-CLIENT = {*HEADERS, f"libposthaste.so.{VERSION}", "posthaste.pc", "posthaste-link",
+CLIENT = {*HEADERS, "libposthaste.so.2", "posthaste.pc", "posthaste-link",
           "posthaste-gate", "posthaste-config.cmake", "posthaste-config-version.cmake"}
-LINKS = {"libposthaste.so", "libposthaste.so.1"}
+LINKS = {"libposthaste.so"}
 
 
 def output_of(*command, **env):

@@ -8,6 +8,7 @@ import itertools
 import os
 import pathlib
 import shlex
+import signal
 import subprocess
 import sys
 from collections.abc import Iterable, Mapping
@@ -38,6 +39,13 @@ class Agent:
     capability: str = ""
     tenant: str = "a"
     is_guest: bool = False  # it belongs to one fault
+    is_pinned: bool = False  # it is meant to stay at one router, and its fault records its outages
+    topic: str = ""  # it subscribes to this name
+
+    @property
+    def offers(self) -> list[str]:
+        """As in ph_options."""
+        return [self.capability] * bool(self.capability) + [f"+{self.topic}"] * bool(self.topic)
 
     @property
     def language(self) -> str:
@@ -72,17 +80,17 @@ class Roster:
 # between each two routers, and between each two kinds of client. No ping goes from b to c.
 AGENTS = {agent.name: agent for agent in (
     Agent("py-shared", (SHARED,), 1, "a/work"),
-    Agent("c-list", (R3, R1, R2), 2, "a/work"),
+    Agent("c-list", (R3, R1, R2), 2, "a/work", topic="a/work"),
     Agent("py-list", (R2, R3, R1), 1, "a/work"),
     Agent("c-shared", (SHARED,), 2),
-    Agent("py-spare", (R3, R2, R1), 2, "a/spare"),
+    Agent("py-spare", (R3, R2, R1), 2, "a/spare", topic="a/work"),
     Agent("c-nat", (R2, R1, R3), NAT, tenant="b"),
     Agent("py-moving", (R1, R2, R3), MOVING_HOSTS[0]),
     Agent("c-spare", (R1, R3, R2), 1, "a/spare"),
     Agent("py-shared-b", (SHARED,), 1, tenant="b"),
-    Agent("c-shared-nat", (SHARED,), NAT),
+    Agent("c-shared-nat", (SHARED,), NAT, topic="a/work"),
     Agent("py-nat", (SHARED,), NAT, tenant="c"),
-    Agent("py-list-nat", (R2, R1, R3), NAT),
+    Agent("py-list-nat", (R2, R1, R3), NAT, topic="a/spare"),
 )}
 NAMES = list(AGENTS)
 # The two ends of each posthaste-link, by its name. The packets of b need a way back.
@@ -114,7 +122,7 @@ def add_rules(site: Site) -> None:
 
 def compile_agents(build: pathlib.Path, folder: pathlib.Path) -> dict[str, list[str]]:
     """The command of an agent, by its language."""
-    program, library = folder / "c-agent", build / "tools/client/c/libposthaste.so.1"
+    program, library = folder / "c-agent", build / "tools/client/c/libposthaste.so"
     run(*shlex.split(os.environ.get("CC", "cc")), "-D_GNU_SOURCE", "-pthread", "-o", program,
         f"-I{CLIENT / 'c'}", f"-I{ROOT}", SOURCES / "agent.c", library,
         f"-Wl,-rpath,{library.parent}")
@@ -153,6 +161,15 @@ class Processes(abc.ABC):
     def kill(self, name: str) -> None:
         """Ends the process, if there is one, and records how it has ended."""
 
+    @abc.abstractmethod
+    def send_signal(self, name: str, number: int) -> None: ...
+
+    def close_with_backlog(self, name: str) -> None:
+        """The program stops reading for 0.5 s, and then closes its agent within 3 s."""
+        self.send_signal(name, signal.SIGUSR1)
+        self._site.lab.clock.wait_until(lambda: not self.runs(name), what=f"{name} exits",
+                                        pause=0.05)
+
     def restart(self, name: str) -> None:
         self.kill(name)
         self.start(name)
@@ -178,12 +195,15 @@ class RealProcesses(Processes):
             *self._commands[agent.language], "record", self.routers_of(agent),
             "name", path.stem, "id", ROSTER.id_of(name), "key_file", self.key_file(name),
             "secret_file", self._site.secret_files[agent.tenant], "script", script,
-            *(["offer", agent.capability] if agent.capability else []))
+            *(word for offer in agent.offers for word in ("offer", offer)))
         with open(path, "ab") as output:
             self._running[name] = path, self._site.lab.spawn(command, output)
 
     def runs(self, name: str) -> bool:
         return name in self._running and self._running[name][1].poll() is None
+
+    def send_signal(self, name: str, number: int) -> None:
+        self._running[name][1].send_signal(number)
 
     def kill(self, name: str) -> None:
         if name not in self._running:

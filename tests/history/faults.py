@@ -36,6 +36,7 @@ class Kind:
     only_in_rack: bool = False
     routers_min: int = 1  # only needed if the name does not imply it
     pair_weight: int = 1  # how often it is drawn for a pair, relative to other kinds
+    is_routine: bool = False  # planned work, which causes no outage notice and no failed listing
 
     def fits(self, routers: int) -> bool:
         """Whether a cluster of this size has all routers that the fault needs."""
@@ -87,6 +88,14 @@ def restart(_: Site, agents: Processes) -> Fault:
     return Fault()
 
 
+def close_in_turn(site: Site, agents: Processes) -> Fault:
+    for name in (agents.roster.restarting, *site.lab.dice.sample(agents.roster.names, 2)):
+        agents.close_with_backlog(name)
+        agents.restart(name)
+        site.lab.clock.let_pass(GAP_SECONDS)
+    return Fault()
+
+
 def reschedule(new_key: bool, site: Site, agents: Processes) -> Fault:
     """The agent's host fails, and the agent starts on another one."""
     name = agents.roster.moving
@@ -129,8 +138,9 @@ def process_faults() -> Iterator[Kind]:
     for n in (1, 2):
         kind = partial(Kind, damage=Damage(down=(n,)), needs=(n,))
         yield kind(f"kill r{n}", of_site(Faults.kill, n))
-        yield kind(f"stop r{n}", of_site(Faults.stop, n), seconds=2.0)
-        yield kind(f"replace r{n}", of_site(Faults.replace, n), seconds=BRIEF_SECONDS)
+        yield kind(f"stop r{n}", of_site(Faults.stop, n), seconds=2.0, is_routine=True)
+        yield kind(f"replace r{n}", of_site(Faults.replace, n), seconds=BRIEF_SECONDS,
+                   is_routine=True)
         yield kind(f"pause r{n}", of_site(Faults.pause, n), seconds=3.0)
         yield kind(f"long pause r{n}", of_site(Faults.pause, n), seconds=BEYOND_LEASE_SECONDS,
                    pairs=False)
@@ -139,7 +149,7 @@ def process_faults() -> Iterator[Kind]:
     for n in (1, 3):
         yield Kind(f"r{n} lacks a secret", of_site(Faults.lack_secret, n, REVOKED_TENANT),
                    Damage(no_secret=(n,)), needs=(n,))
-    yield Kind("reload", reload_all, seconds=2.0, needs=ROUTERS)
+    yield Kind("reload", reload_all, seconds=2.0, needs=ROUTERS, is_routine=True)
     yield Kind("power cut of routers", lambda site, _: site.faults.kill(*site.numbers),
                Damage(down=ROUTERS), needs=ROUTERS)
     yield Kind("power cut of all", cut_all_power, Damage(down=ROUTERS, restarted=ROLES),
@@ -193,6 +203,8 @@ def agent_faults() -> Iterator[Kind]:
     elsewhere = partial(reschedule, False)
     yield kind("provider restarts", restart, "restarting")
     yield kind("provider restarts after a move", partial(after_move, 3, restart), "restarting", 3)
+    yield Kind("agents close with a backlog", close_in_turn, Damage(restarted=ROLES), 0.0,
+               needs=ROLES, is_routine=True)
     yield kind("agent rescheduled", elsewhere, "moving")
     yield kind("agent rescheduled after a move", partial(after_move, 1, elsewhere), "moving", 1)
     yield Kind("shared agents restart after a move", die_at_backup, Damage(down=ROUTERS), 0.0,
@@ -203,5 +215,5 @@ def agent_faults() -> Iterator[Kind]:
 
 
 KINDS = {kind.name: kind for kind in (
-    Kind(NO_FAULT, lambda *_: Fault(), pairs=False), *process_faults(), *network_faults(),
-    *rack_faults(), *agent_faults())}
+    Kind(NO_FAULT, lambda *_: Fault(), pairs=False, is_routine=True), *process_faults(),
+    *network_faults(), *rack_faults(), *agent_faults())}

@@ -7,14 +7,18 @@ Each line begins with its time. A process of an agent writes NAME.NUMBER.agent:
     state TEXT                the library tells of a change
     end TEXT, killed          it has ended by itself, or the check has ended it
     closing, vanished         it starts to close; its host has gone silent
+    unread COUNT              it has closed, and reports so many acknowledged messages as unread
     handover                  it starts to hand its conversations over
     flushed SECONDS [ERROR]   a flush or close took so long
     missed TOTAL              the library's count of missed pub/sub messages has risen
     warned                    the library has given an outage notice
     gap LABEL COUNT           this message states that so many before it were missed
     ping SENDER               a ping has come; pings are sent once, ten times a second
-    call LABEL TIMEOUT        a call begins; "RETRIES" or "RETRIES if-silent" may follow
+    call LABEL TIMEOUT        a call begins; if it allows retries, "RETRIES [if-silent]" follows
     done LABEL OUTCOME TEXT   ok, damaged, undelivered, failed, cancelled or unsure; to all: sent
+    done LABEL accepted       a send has returned; a second `done` follows if its loss is reported
+    done LABEL listed IDS     the result of providers() or gather(), as the last group of digits of
+                              each id; "?" follows a provider that did not reply
     got LABEL intact|damaged  the program has got a message
     paused LABEL SECONDS      a stream goes on after so long without a part
     dropped LABEL             the provider stops its work, since the caller waits no longer
@@ -28,11 +32,12 @@ import array
 import bisect
 import collections
 import dataclasses
+import datetime
 import json
 import math
 import pathlib
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
 from lab import clock
@@ -42,9 +47,13 @@ from .faults import KINDS, Kind
 from .schedule import AND
 
 LINE = re.compile(r"^(\d+\.\d+) (\w+) ?(.*)$", re.M)
+LOG_LINE = re.compile(r"^(\d{4}-\S+)Z (.*)", re.M)
+# A router logs that its process has started, or its verdict on another router.
+MEMBERSHIP = re.compile(
+    r" ready: \d+ ports| router (?P<peer>\S+) \(\S+\) (has failed|has left|is (?P<alive>alive))")
+REPEATED = re.compile(r"\(repeated \d+ times? in (\d+) s\)")
 # Findings that outlast their cause, and for how many seconds the pages say that they do.
 LINGERING = {"overloaded": 60.0, "frames_missed": 60.0, "foreign_vrrp_group": 600.0}
-DEFAULT_RETRIES = 2  # further providers that may get a request
 IF_SILENT_SECONDS = 2.0
 
 
@@ -81,16 +90,21 @@ class Process:
     agent: Agent
     opening: float = math.inf
     opened: float = math.inf
+    draining: float = math.inf  # with or without a handover
     handover: float = math.inf
     closing: float = math.inf
     ended: float = math.inf
     has_vanished: bool = False
     may_fail: bool = False  # its fault is meant to end it or fail its calls, and checks that
+    reads_at_once: bool = False  # it holds no acknowledged message, unless it is closing
+    unread: int | None = None  # None: it has not closed in order
     cause: str = ""  # why it has ended by itself
     states: list[tuple[float, str]] = dataclasses.field(default_factory=list)
     calls: list[Call] = dataclasses.field(default_factory=list, repr=False)
     outages: list[Span] = dataclasses.field(default_factory=list)  # of this process alone
     drains: list[Span] = dataclasses.field(default_factory=list)  # by an operator
+    # The times in which its only router was not running. They excuse no pub/sub loss.
+    absences: list[Span] = dataclasses.field(default_factory=list)
     outage_notices: list[float] = dataclasses.field(default_factory=list)
     flushes: list[Flush] = dataclasses.field(default_factory=list)
     # Pub/sub: the messages in order of arrival, the time at which each missed one was counted, and
@@ -110,18 +124,21 @@ class Arrival(NamedTuple):
 class Call:
     label: str
     sender: Process
-    kind: str  # send, request, stream, all; with a forbidden text: forbidden, forbidden-send
+    # request, stream, all, providers, gather; send (as post()), plain-send (the default),
+    # bare-send (a datagram); with a forbidden text: forbidden[-send]
+    kind: str
     to: str  # the name of an agent or of a capability
     conversation: int  # 0: one of its own
     number: int  # rises with each call of the process
     barred: bool  # an access rule must refuse it; all providers accept everyone
     begin: float = math.inf
     timeout: float = 0.0
-    retries: int = DEFAULT_RETRIES
+    retries: int = 0  # further providers that may get it
     if_silent: bool = False  # the caller allows a retry while the provider may be alive
     end: float = math.inf
     outcome: str = ""
     error: str = ""
+    listed: dict[str, bool] | None = None  # by agent; False: gather() got no reply from it
     dropped: float = math.inf
     arrivals: list[Arrival] = dataclasses.field(default_factory=list)
 
@@ -132,6 +149,19 @@ class Call:
     @property
     def may_have_left_silent_provider(self) -> bool:
         return self.if_silent and self.retries > 0 and self.span.seconds >= IF_SILENT_SECONDS
+
+    @property
+    def is_one_way(self) -> bool:
+        return self.kind.endswith("send")
+
+    @property
+    def is_post(self) -> bool:
+        """Whether it goes to another process if its receiver exits before the ACK has arrived."""
+        return self.kind in ("send", "forbidden-send")
+
+    @property
+    def is_listing(self) -> bool:
+        return self.kind in ("providers", "gather")
 
     @property
     def forbidden(self) -> bool:
@@ -146,6 +176,23 @@ class Round:
     kinds: list[Kind]
     begin: float
     repaired: float = math.inf
+
+    @property
+    def span(self) -> Span:
+        return Span(self.begin, self.repaired)
+
+    @property
+    def is_routine(self) -> bool:
+        """Two routine operations at once may remove all redundancy."""
+        return len(self.kinds) == 1 and self.kinds[0].is_routine
+
+
+class Membership(NamedTuple):
+    """A change in one router's view of another. Without a peer, a new process knows nobody."""
+    at: float
+    peer: str | None
+    is_alive: bool
+    delay: float = 0.0  # the log may have held the line back for so long, as a repetition
 
 
 class Health(NamedTuple):
@@ -186,12 +233,14 @@ class Record:
             lambda: array.array("d"))  # by sender and receiver
         self.rounds: list[Round] = []
         self.health: list[Health] = []
+        self.memberships: dict[str, list[Membership]] = collections.defaultdict(list)  # by router
         self.echoes: list[Echo] = []
         self.stalls: list[Span] = []
         self.absences: list[Span] = []  # of a router that stalls until it is out of service
         self.pauses: list[tuple[Span, Call]] = []  # of streams
         self.found: list[tuple[float, str, str]] = []  # violations that the run has seen itself
         self._by_name: dict[str, list[Process]] = collections.defaultdict(list)
+        self._by_topic: dict[str, list[Process]] = collections.defaultdict(list)
         self._offsets: dict[pathlib.Path, int] = {}
 
     def write(self, word: str, *values: object) -> None:
@@ -207,6 +256,25 @@ class Record:
             for at, word, rest in self._new_lines(path):
                 self.add_event(at, word, *json.loads(rest))
         return self
+
+    def log_lines(self) -> Iterator[tuple[str, float, str]]:
+        """The router, time and text of each. The folder has the logs once the run has ended."""
+        for path in self.folder.glob("*.log"):
+            for stamp, text in LOG_LINE.findall(path.read_text(errors="replace")):
+                at = datetime.datetime.fromisoformat(stamp + "+00:00").timestamp()
+                yield path.stem, at - self.clock_offset, text
+
+    def read_all(self) -> Record:
+        """Takes the record of a run that has ended, with the routers' logs."""
+        for line in self.read().log_lines():
+            self.add_log_line(*line)
+        return self
+
+    def add_log_line(self, router: str, at: float, text: str) -> None:
+        if found := MEMBERSHIP.search(text):
+            delay = float(repeated[1]) + 1.0 if (repeated := REPEATED.search(text)) else 0.0
+            self.memberships[router].append(
+                Membership(at, found["peer"], bool(found["alive"]), delay))
 
     def _new_lines(self, path: pathlib.Path) -> list[tuple[float, str, str]]:
         offset = self._offsets.get(path, 0)
@@ -231,9 +299,11 @@ class Record:
         elif word == "open":
             process.opened = at
         elif word == "handover":
-            process.handover = at
+            process.draining = process.handover = at
         elif word == "closing":
-            process.closing = at
+            process.closing = min(process.closing, at)
+        elif word == "unread":
+            process.unread = int(rest)
         elif word == "vanished":
             process.has_vanished = True
         elif word == "flushed":
@@ -245,6 +315,7 @@ class Record:
             process.outage_notices.append(at)
         elif word == "state":
             process.states.append((at, rest))
+            process.draining = at if rest == "draining" else process.draining
         elif word in ("end", "killed") and process.ended == math.inf:
             process.ended, process.cause = at, rest
             self.open_calls -= {call for call in self.open_calls if call.sender is process}
@@ -267,6 +338,9 @@ class Record:
         elif word == "done":
             call.end, call.outcome, call.error = at, value, text
             self.open_calls.discard(call)
+            if value == "listed":
+                names, call.error = [*self.roster.agents], ""
+                call.listed = {names[int(item[:12])]: item[-1] != "?" for item in text.split()}
         elif word == "paused":
             self.pauses.append((Span(at - float(value), at), call))
         elif word == "dropped":
@@ -283,6 +357,8 @@ class Record:
             made = self.processes[name] = Process(name, self.roster.agents[name.partition(".")[0]])
             self._by_name[made.agent.name].append(made)
             self._by_name[made.agent.capability].append(made)
+            for topic in {made.agent.capability, made.agent.topic}:
+                self._by_topic[topic].append(made)
         return self.processes[name]
 
     def add_event(self, at: float, word: str, *values: Any) -> None:
@@ -313,6 +389,10 @@ class Record:
     def processes_of(self, name: str) -> list[Process]:
         """Those of an agent, or of all providers of a capability."""
         return self._by_name[name]
+
+    def subscribers_of(self, topic: str) -> list[Process]:
+        """Those that get its publications, which includes the providers of that name."""
+        return self._by_topic[topic]
 
     def agents_of(self, name: str) -> set[Agent]:
         return {process.agent for process in self._by_name[name]}

@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 import collections
-import datetime
-import re
 import shlex
 from collections.abc import Iterable, Iterator, Sequence
 
-from . import rules_delivery, rules_health, rules_links, rules_service
+from . import rules_delivery, rules_health, rules_links, rules_lists, rules_service
 from .faults import GAP_SECONDS, LINK_GAP_SECONDS
 from .record import Record, Round, Span
 from .rules_delivery import has_failed
@@ -18,13 +16,12 @@ from .violation import Violation
 
 SHOWN_OF_A_RULE = 3  # in each round; violations.txt has all
 LOG_LINES_MAX = 40
-LOG_LINE = re.compile(r"^(\d{4}-\S+)Z (.*)", re.M)
 COMMAND = "tests/history/run.py"
 
 
 def judge(record: Record, goals: bool, pubsub: PubSub | None = None) -> list[Violation]:
     rules = (*rules_delivery.RULES, *rules_service.RULES, *rules_health.RULES, *rules_links.RULES,
-             *([rules_service.long_gaps] if goals else []))
+             *rules_lists.RULES, *([rules_service.long_gaps] if goals else []))
     found = [violation for rule in rules for violation in rule(record)]
     return sorted(found + (pubsub or PubSub(record, goals)).violations, key=lambda it: it.span)
 
@@ -89,14 +86,9 @@ class Report:
                 f"{' -> '.join(violation.agents) or 'site'}: {violation.text}")
 
     def _log_lines(self, span: Span, played: Round) -> list[str]:
-        lines = []
-        for path in self.record.folder.glob("*.log"):
-            for stamp, text in LOG_LINE.findall(path.read_text(errors="replace")):
-                at = (datetime.datetime.fromisoformat(stamp + "+00:00").timestamp()
-                      - self.record.clock_offset)
-                if span.begin <= at <= span.end:
-                    lines.append((at, f"    {at - played.begin:+6.2f} {path.stem} {text}"))
-        return [line for _, line in sorted(lines)]
+        lines = sorted((at, router, text) for router, at, text in self.record.log_lines()
+                       if span.begin <= at <= span.end)
+        return [f"    {at - played.begin:+6.2f} {router} {text}" for at, router, text in lines]
 
     def faults_table(self) -> str:
         by_name = collections.defaultdict(list)
@@ -148,6 +140,9 @@ class Report:
 
     def pubsub_coverage(self) -> str:
         return coverage(PubSub(self.record).counts)
+
+    def lists_coverage(self) -> str:
+        return rules_lists.coverage(self.record)
 
     def summary(self) -> str:
         record, undecided = self.record, sum(found.stalled for found in self.violations)

@@ -19,6 +19,7 @@ from .ways import Damage
 SETTLE_SECONDS = 10.0  # of connectivity, after which a missing message counts as lost
 REPORT_SECONDS = 45.0  # a later count of missed messages is probably not about this message
 NOTICE_SECONDS = 45.0  # from a repair until an outage notice; routers may have to reconnect first
+TOLD_SECONDS = 0.5  # after a successful flush, a subscriber that closes must know of a loss
 LEFT_BEHIND_SECONDS = 2.0  # how long a publisher waits for a subscriber that makes no progress
 
 
@@ -119,7 +120,7 @@ class PubSub:
             self._check_flushes(process)
             self._check_outage_notices(process)
         for name, by_publisher in feeds.items():
-            for subscriber in record.processes_of(name):
+            for subscriber in record.subscribers_of(name):
                 self._check_subscriber(subscriber, [feed for publisher, feed in by_publisher.items()
                                                     if publisher is not subscriber])
 
@@ -189,9 +190,13 @@ class PubSub:
             return Verdict.UNKNOWN_OFFER
         if self._is_warned(call, subscriber, is_skipped):
             return Verdict.WARNED
-        is_flushed = any(span.begin >= call.end and not error for span, error in publisher.flushes)
+        flushed = min((span.end for span, error in publisher.flushes
+                       if span.begin >= call.end and not error), default=math.inf)
+        if flushed + TOLD_SECONDS < subscriber.closing <= subscriber.ended < math.inf and not any(
+                map(Span(call.begin, subscriber.ended).overlaps, outages)):
+            return None  # a subscriber that closes is told of an outage that still lasts
         end = min(subscriber.closing, subscriber.ended, self._record.end,
-                  math.inf if is_flushed else publisher.ended)
+                  math.inf if flushed < math.inf else publisher.ended)
         if not is_skipped and Span(call.end, end).seconds_without(outages) < SETTLE_SECONDS:
             return Verdict.EXITED
         return None
@@ -206,11 +211,15 @@ class PubSub:
                                for each in subscriber.received))
 
     def _check_outage_notices(self, subscriber: Process) -> None:
-        for at in subscriber.outage_notices if self._goals else ():
-            before = Span(at - NOTICE_SECONDS, at)
-            if self._record.round_at(at) and self._record.stalled(before) < 1.0 and not any(
-                    played.name != NO_FAULT and before.overlaps(Span(played.begin, played.repaired))
-                    for played in self._record.rounds):
+        """A fault explains a notice unless it is routine, or ended long before the agent began."""
+        if not (self._goals and subscriber.outage_notices):
+            return
+        causes = self._outages.of(subscriber) + [
+            played.span for played in self._record.rounds if not played.is_routine]
+        for at in subscriber.outage_notices:
+            before = Span(max(at - NOTICE_SECONDS, subscriber.opening - SETTLE_SECONDS), at)
+            if (self._record.round_at(at) and self._record.stalled(before) < 1.0
+                    and not any(map(before.overlaps, causes))):
                 self.violations.append(Violation(
                     "false notice", before, (subscriber.agent.name,),
                     f"{subscriber.name} got an outage notice without a fault"))
@@ -241,11 +250,11 @@ class PubSub:
         """An error does not name its message, so this is for processes that only publish.
         A dead subscriber is no cause for an error, nor is a failover."""
         calls = publisher.calls
-        if not calls or publisher.agent.capability or any(call.kind != "all" for call in calls):
+        if not calls or publisher.agent.offers or any(call.kind != "all" for call in calls):
             return
         for span, error in (flush for flush in publisher.flushes if flush.error):
             live = [process for name in {call.to for call in calls}
-                    for process in self._record.processes_of(name) if span.end < process.ended]
+                    for process in self._record.subscribers_of(name) if span.end < process.ended]
             sending = Span(calls[0].begin, span.end)
             if not any(outage.overlaps(sending) for process in (publisher, *live)
                        for outage in self._outages.of(process)):

@@ -80,13 +80,14 @@ def parse_arguments() -> tuple[argparse.Namespace, Iterable[Plan]]:
 
 
 def check(folder: pathlib.Path, goals: bool) -> int:
-    record = Record(folder).read()
+    record = Record(folder).read_all()
     report = Report(record, judge(record, goals))
     (folder / "violations.txt").write_text("".join(f"{line}\n" for line in report.details(None)))
     print(*report.details(), report.faults_table(), "", sep="\n")
     if goals:
         print(report.goals_table(), end="\n\n")
-    print(*report.excuses(), report.pubsub_coverage(), report.summary(), sep="\n")
+    print(*report.excuses(), report.pubsub_coverage(), report.lists_coverage(),
+          report.summary(), sep="\n")
     if not all(found.stalled for found in report.violations):
         return VIOLATED
     return UNDECIDED if report.violations and goals else KEPT

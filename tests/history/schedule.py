@@ -17,7 +17,7 @@ FIRST = ("pause r1", "kill r2", "replace r1", "fabric r1 cut", "fabric link r1-r
          "r1 starts without mgmt", "NAT rebinding + new gateway MAC", "foreign VRRP group",
          "fabric MTU 1200 on the way + 5% loss", "r3 lacks a secret + stop r2",
          "agent rescheduled after a move", "power cut of routers", "mgmt r1 cut + reload",
-         "shared agents restart after a move")
+         "shared agents restart after a move", "agents close with a backlog")
 SHORT_ROUNDS = 1 + len(FIRST)
 
 

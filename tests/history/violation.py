@@ -26,7 +26,7 @@ def damages(record: Record) -> Iterator[tuple[Span, list[Damage]]]:
 
 def without_way(record: Record, agent: Agent) -> list[Span]:
     return [span for span, each in damages(record)
-            if not has_way(agent, each, record.roster.routers)]
+            if not agent.is_pinned and not has_way(agent, each, record.roster.routers)]
 
 
 class Outages(dict[str, list[Span]]):

@@ -9,6 +9,8 @@ from collections.abc import Iterator
 SHORT, MEDIUM, LONG = 100, 5_000, 20_000
 PING_MS, CALL_MS, TIMEOUT_MS, FLUSH_MS = 100, 300, 8_000, 35_000
 PAIRS, BURST = 6, 6
+LISTINGS = {1: "providers", 3: "gather", 5: "providers"}  # by turn, of seven
+KINDS = {"plain": "plain-send", "bare": "bare-send", "retry": "request"}  # other than the verb
 
 
 def wait(verb: str, ms: int) -> str:
@@ -27,9 +29,10 @@ class Workload:
 
     def call(self, verb: str, name: str, size: int, conversation: int = 0, kind: str = "") -> str:
         ms = TIMEOUT_MS
-        if verb == "send" and self.flushes:
+        if verb in ("send", "plain") and self.flushes:
             ms = FLUSH_MS + (2 * PAIRS * CALL_MS if name in self.ids else TIMEOUT_MS)
-        return f"{verb} {kind or verb} {name} {self.ids.get(name, name)} {conversation} {size} {ms}"
+        kind = kind or KINDS.get(verb, verb)
+        return f"{verb} {kind} {name} {self.ids.get(name, name)} {conversation} {size} {ms}"
 
     def pings(self) -> Iterator[str]:
         yield from (self.call("ping", peer, 0) for peer in self.pinged)
@@ -39,8 +42,9 @@ class Workload:
         for turn in range(math.lcm(2, 3, 5)):
             for pair in range(turn * PAIRS, (turn + 1) * PAIRS):
                 # The short message must not overtake a longer one.
-                for size in (SHORT if pair % 4 else MEDIUM, SHORT):
-                    yield self.call("send", self.pinged[pair % len(self.pinged)], size, 7)
+                verbs = ("plain" if pair % 5 < 3 else "send", "plain" if pair % 2 else "send")
+                for verb, size in zip(verbs, (SHORT if pair % 4 else MEDIUM, SHORT)):
+                    yield self.call(verb, self.pinged[pair % len(self.pinged)], size, 7)
                 yield wait("pause", CALL_MS)
             yield from self.burst(turn)
             if self.flushes:
@@ -50,8 +54,10 @@ class Workload:
         """Anycast and pub/sub messages without a pause, so that the client batches them."""
         to = "a/spare" if turn % 3 == 2 else "a/work"
         for place in range(BURST):
-            kind = "forbidden-send" if turn % 5 == 0 and place == 3 else "send"
-            yield self.call("send", to, SHORT, 0 if self.flushes else 9 * (turn % 2), kind)
+            kind = "forbidden-send" if turn % 5 == 0 and place == 3 else ""
+            yield self.call("plain" if turn % 5 > 1 else "send", to, SHORT,
+                            0 if self.flushes else 9 * (turn % 2), kind)
+        yield self.call("bare", to, SHORT)
         for place in range(BURST):
             yield self.call("all", to, MEDIUM if to == "a/work" and place == 3 else SHORT)
 
@@ -64,7 +70,10 @@ class Workload:
             yield wait("pause", CALL_MS)
 
     def provider_calls(self) -> Iterator[str]:
-        for turn in range(math.lcm(5, 7)):
-            yield self.call("request", "a/spare" if turn % 5 == 4 else "a/work",
+        for turn in range(math.lcm(3, 5, 7)):
+            yield self.call("request" if turn % 3 else "retry",
+                            "a/spare" if turn % 5 == 4 else "a/work",
                             SHORT if turn % 7 else MEDIUM, turn % 5 % 4)
+            if turn % 7 in LISTINGS:
+                yield self.call(LISTINGS[turn % 7], "a/spare" if turn % 2 else "a/work", SHORT)
             yield wait("pause", CALL_MS)

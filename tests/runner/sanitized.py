@@ -47,7 +47,7 @@ def sanitized_targets(sample: bool) -> list[str]:
     programs.append(SIMULATED_CORE)
     if sample:
         return [name for name in programs if not name.startswith("tools/client/")]
-    return [*programs, f"{POSIX_LIBRARY}/libposthaste.so.1"]
+    return [*programs, f"{POSIX_LIBRARY}/libposthaste.so.2"]
 
 
 def launcher(build: pathlib.Path, program: str, reports: pathlib.Path) -> str:

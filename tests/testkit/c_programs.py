@@ -8,8 +8,8 @@ import signal
 import subprocess
 import threading
 
-from fields import DEREGISTER, MESSAGE, REGISTER
-from harness import Bench
+from fields import DEREGISTER, MESSAGE, REGISTER, UNREACHABLE
+from harness import Bench, router_ack
 from lab.timing import HANG_SECONDS
 from testkit.hosts import CLIENT
 
@@ -101,6 +101,18 @@ class MockRouter(Bench):
                 self.acknowledge(frame)
             elif frame.type == MESSAGE:
                 self.on_message(self, frame)
+
+
+class RouterInOutage(MockRouter):
+    """Its `ack` frames for requests of the type `kind` say that an outage is in progress."""
+
+    def __init__(self, kind):
+        self.kind = kind
+        super().__init__()
+
+    def acknowledge(self, request):
+        ack = router_ack(request, 30_000)
+        self.send(ack._replace(flags=UNREACHABLE * (request.type == self.kind)))
 
 
 class Scenario:

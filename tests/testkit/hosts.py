@@ -38,7 +38,7 @@ class TwoHosts:
         process = subprocess.Popen(
             self.hosts[host].command(*words), stdout=subprocess.PIPE, text=True,
             env={**os.environ, "PYTHONPATH": str(CLIENT), "LD_LIBRARY_PATH": str(self.library),
-                 "POSTHASTE_LIBRARY": str(self.library / "libposthaste.so.1")},
+                 "POSTHASTE_LIBRARY": str(self.library / "libposthaste.so")},
             start_new_session=True, **options)
         self.lab.processes.append(process)
         return process

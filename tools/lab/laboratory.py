@@ -66,7 +66,7 @@ class Laboratory:
         self.build = pathlib.Path(build).resolve()
         # The Python package would look only in the usual build folders. Children inherit this.
         os.environ.setdefault("POSTHASTE_LIBRARY",
-                              str(self.build / "tools/client/c/libposthaste.so.1"))
+                              str(self.build / "tools/client/c/libposthaste.so"))
         self.prefix = prefix or f"ph{os.getpid():x}-{next(NUMBERS)}"
         self.folder = pathlib.Path(folder or tempfile.mkdtemp(prefix="posthaste-lab-"))
         self.options = options

@@ -46,7 +46,7 @@ def python_command() -> str:
 def agent_command(build: pathlib.Path, port: int) -> str:
     variables = f"PYTHONPATH={quoted(ROOT / 'tools/client')}"
     if not is_default(build):
-        variables += f" POSTHASTE_LIBRARY={quoted(build / 'tools/client/c/libposthaste.so.1')}"
+        variables += f" POSTHASTE_LIBRARY={quoted(build / 'tools/client/c/libposthaste.so.2')}"
     return f"{variables} {python_command()} -m posthaste --router 127.0.0.1:{port}"
 
 

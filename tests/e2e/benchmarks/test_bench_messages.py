@@ -2,11 +2,13 @@
 """`tools/bench messages` with tiny counts: what it counts and prints, not how fast it is."""
 import json
 import pathlib
+import re
 import shutil
 
 import pytest
 
 from benchmark import bench_messages
+from benchmark.clients.programs import Libraries
 from benchmark.messages import node, rows, servers, table
 from benchmark.messages.turns import FAULTS, Turn
 from e2e.benchmarks.commands import command, command_line
@@ -54,6 +56,11 @@ def bench_in_a_namespace(lab, build):
     return bench
 
 
+def download_node_packages(build):
+    """The benchmark's namespace has no network."""
+    node.node_clients(Libraries.of(TOOLS.parent, build).javascript())
+
+
 def assert_complete(line, *systems):
     for system in ("posthaste", *systems):
         side = line[system]
@@ -63,8 +70,8 @@ def assert_complete(line, *systems):
 
 
 @pytest.mark.bench
-def test_each_row_counts_every_message_of_both_sides(bench):
-    node.node_clients()  # downloads its packages, which the namespace cannot
+def test_each_row_counts_every_message_of_both_sides(bench, build):
+    download_node_packages(build)
     done = bench("--quick", "--json", "--beside", "nats", "--buffers", "default")
     assert done.returncode == 0, done.stderr
     (only,) = json.loads(done.stdout)["tables"]
@@ -84,7 +91,8 @@ def test_each_row_counts_every_message_of_both_sides(bench):
         ("gate-asyncio-1m", 5, None), ("gate-idle", 0, 50_000), ("gate-idle", 0, 0.1),
         ("gate-killed", 100, 2_500_000), ("router-killed", 100, 2_500_000),
         ("asyncio", 5, None), ("asyncio-32", 100, None),
-        ("asyncio-stream", 100, None), ("asyncio-1m", 5, None), ("node", 5, 1.5),
+        ("asyncio-stream", 100, None), ("asyncio-send", 100, None), ("asyncio-64k", 5, None),
+        ("asyncio-1m", 5, None), ("node", 5, 1.5), ("node-send", 100, None), ("node-64k", 5, None),
         ("node-1m", 5, None)]
     for line in only["lines"]:
         assert_complete(line, *([] if line["row"].endswith("-killed") else ["nats-server"]))
@@ -185,16 +193,29 @@ def test_the_stand_in_is_named_and_a_folder_takes_its_place(bench, tmp_path):
 
 
 @pytest.mark.bench
-def test_an_earlier_release_takes_the_place_of_nats(bench):
+def test_an_earlier_release_takes_the_place_of_nats(bench, build):
     try:
         earlier_release.full_name(earlier_release.RELEASE)
     except earlier_release.MissingCommit as missing:
         pytest.skip(str(missing))
-    done = bench("--quick", "--json", "--only", "agent,asyncio", "--buffers", "default",
+    download_node_packages(build)
+    earlier_release.javascript_of()
+    done = bench("--quick", "--json", "--libraries", "--buffers", "default",
                  "--earlier", earlier_release.VERSION)
     assert done.returncode == 0, done.stderr
-    assert [(line["earlier"]["expected"], line["earlier"]["lost"], line["goal"]) for line in
-            json.loads(done.stdout)["tables"][0]["lines"]] == [(100, 0, 1), (5, 0, 1)]
+    lines = json.loads(done.stdout)["tables"][0]["lines"]
+    assert [(line["row"], line["goal"]) for line in lines] == [(row, 1) for row in rows.LIBRARIES]
+    for line in lines:
+        assert_complete(line, "earlier")
+
+
+@pytest.mark.bench
+def test_a_program_calls_the_chosen_library_of_another_abi_version(build, earlier_clients):
+    libraries = Libraries.of(earlier_clients)
+    done = run("env", *map("=".join, libraries.environment().items()), "LD_BIND_NOW=1",
+               "LD_DEBUG=bindings", build / "tools/benchmark/messages/message-load", check=False)
+    targets = re.findall(r"binding file \S+/message-load .* to (\S+) .*`ph_\w+'", done.stderr)
+    assert {pathlib.Path(each).parent for each in targets} == {libraries.c}
 
 
 @pytest.mark.bench

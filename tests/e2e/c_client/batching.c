@@ -21,7 +21,7 @@ static void in_turn(void) {
     for (int burst = 0; burst < BURSTS; ++burst) {
         for (int i = 0; i < MESSAGES; ++i) {
             CHECK(ph_send(
-                      sender, to[i % NAMES], &i, sizeof i, i % 2 != 0 ? PH_ONCE : PH_ACKNOWLEDGE) ==
+                      sender, to[i % NAMES], &i, sizeof i, i % 4 != 0 ? PH_ONCE : PH_ACKNOWLEDGE) ==
                   PH_OK);
         }
         bool has_come[MESSAGES] = {false};

@@ -41,8 +41,8 @@ static void calls_wait_for_their_provider(void) {
     const ph_address job = ph_wait_for(ph_to("job"));
     const ph_context context = {.conversation = ph_conversation(caller, "first")};
     ph_message* answer = NULL;
-    CHECK(ph_send(caller, job, "", 0, PH_ONCE) == PH_INVALID);
-    CHECK(ph_send_in(caller, job, "message", 7, &context, PH_ACKNOWLEDGE) == PH_OK);
+    CHECK(ph_send(caller, job, "", 0, PH_UNACKNOWLEDGED) == PH_INVALID);
+    CHECK(ph_send_in(caller, job, "message", 7, &context, PH_ONCE) == PH_OK);
     ph_stream* const stream = ask(job, "request");
     /* So the router has said that there is no provider. */
     CHECK(ph_request(caller, ph_to("job"), "", 0, PATIENCE_MS, &answer) == PH_UNKNOWN_CAPABILITY);
@@ -86,7 +86,7 @@ static void only_its_message_has_the_headers(ph_address to, ph_flags flags) {
     for (int i = 0; i < 5; ++i) {
         ph_message* const message = ph_receive(provider, PATIENCE_MS);
         const bool is_with = has_text(message, "with");
-        CHECK(is_with ? i == 2 || flags == PH_ONCE : has_text(message, "without"));
+        CHECK(is_with ? i == 2 || flags == PH_UNACKNOWLEDGED : has_text(message, "without"));
         CHECK(has_header(message, "a", is_with ? "b" : NULL) && !ph_wants_reply(message));
         CHECK(message->conversation == ph_conversation(caller, "second"));
         with += is_with ? 1 : 0;
@@ -124,6 +124,7 @@ static void a_reply_inherits(ph_message_priority priority) {
 
 static void priorities_are_kept(void) {
     batches_keep_order_and_priority(ph_to_agent(ph_agent_id(provider)), PH_ACKNOWLEDGE);
+    batches_keep_order_and_priority(ph_to_agent(ph_agent_id(provider)), PH_ONCE);
     batches_keep_order_and_priority(ph_to_all("job"), PH_ONCE);
     for (int i = 0; i < 4; ++i) {
         a_reply_inherits(kPriorities[i]);
@@ -139,7 +140,7 @@ static void calls(void) {
     calls_wait_for_their_provider();
     a_failure_needs_no_code();
     a_name_is_a_conversation_of_one_agent();
-    for (ph_flags flags = PH_ONCE; flags <= PH_ACKNOWLEDGE; ++flags) {
+    for (ph_flags flags = PH_ONCE; flags <= PH_UNACKNOWLEDGED; ++flags) {
         only_its_message_has_the_headers(ph_to("job"), flags);
         only_its_message_has_the_headers(ph_to_agent(ph_agent_id(provider)), flags);
     }
@@ -150,8 +151,36 @@ static void calls(void) {
     ph_close(caller);
 }
 
+static int causes_told;
+
+static void count_cause(void* expected, ph_error what, const char* text) {
+    causes_told += what == PH_INCOMPLETE && strstr(text, expected) != NULL;
+}
+
+/* With the router of testkit/incomplete_router.py. */
+static void incomplete(void) {
+    const ph_identity identity = {.notify = count_cause, .context = "is full"};
+    ph_agent* const agent = ph_open_as(routers, &options, &identity);
+    CHECK(agent != NULL);
+    ph_provider* providers;
+    ph_gathered* results;
+    ph_message* answer;
+    size_t count;
+    CHECK(ph_providers(agent, "starting", 500, &providers, &count) == PH_INCOMPLETE);
+    CHECK(ph_providers(agent, "full", -1, &providers, &count) == PH_INCOMPLETE && count == 0);
+    CHECK(ph_gather(agent, "full", "", 0, NULL, -1, &results, &count) == PH_INCOMPLETE);
+    CHECK(ph_request(agent, ph_to("full"), "", 0, -1, &answer) == PH_INCOMPLETE && answer == NULL);
+    CHECK(!ph_may_have_arrived(PH_INCOMPLETE) && ph_may_have_arrived(PH_INCOMPLETE_SEARCH));
+    CHECK(ph_request(agent, ph_to("mistyped"), "", 0, -1, &answer) == PH_UNKNOWN_CAPABILITY);
+    CHECK(ph_send(agent, ph_to_all("full"), "", 0, PH_ONCE) == PH_OK);
+    CHECK(ph_finish(agent, 500, NULL, NULL) == PH_NO_ANSWER);
+    ph_close(agent);
+    CHECK(causes_told >= 1);
+}
+
 int main(int count, char** words) {
     CHECK(count == 4);
     RUN(words, calls);
+    RUN(words, incomplete);
     return 0;
 }

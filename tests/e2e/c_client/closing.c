@@ -24,7 +24,7 @@ static ph_agent* open_and_greet(void) {
 static void small_messages(void) {
     ph_agent* const agent = open_and_greet();
     for (int i = 0; i < 100; ++i) {
-        CHECK(ph_send(agent, ph_to(PEER), "once", 4, PH_ONCE) == PH_OK);
+        CHECK(ph_send(agent, ph_to(PEER), "once", 4, PH_UNACKNOWLEDGED) == PH_OK);
     }
     ph_close(agent);
 }

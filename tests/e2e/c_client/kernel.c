@@ -95,8 +95,10 @@ static void refused_trains(void) {
     ph_agent* const agent = open_agent();
     while (refused == 0) {
         for (int i = 0; i < BURST; ++i) {
-            CHECK(ph_send(agent, ph_to_agent(ph_agent_id(agent)), pattern + i, 1000, PH_ONCE) ==
-                  PH_OK);
+            CHECK(
+                ph_send(
+                    agent, ph_to_agent(ph_agent_id(agent)), pattern + i, 1000, PH_UNACKNOWLEDGED) ==
+                PH_OK);
         }
         for (int i = 0; i < BURST; ++i) {
             ph_message* const message = ph_receive(agent, PATIENCE_MS);
@@ -112,7 +114,7 @@ static void bursts_sent_once(void) {
     ph_agent* const agent = open_agent();
     while (true) {
         for (int i = 0; i < 30; ++i) {
-            CHECK(ph_send(agent, ph_to(PEER), pattern, 1000, PH_ONCE) == PH_OK);
+            CHECK(ph_send(agent, ph_to(PEER), pattern, 1000, PH_UNACKNOWLEDGED) == PH_OK);
         }
         CHECK(ph_receive(agent, 20) == NULL);
     }
@@ -223,7 +225,7 @@ static void* ask_until_closed(void* argument) {
     ph_error error;
     while ((error = ask(pair->caller, pair->to, answers % 16 == 0 ? 20000 : 100)) == PH_OK) {
         ++answers;
-        ph_send(pair->caller, ph_to(PEER), pattern, answers % 200, PH_ONCE);
+        ph_send(pair->caller, ph_to(PEER), pattern, answers % 200, PH_UNACKNOWLEDGED);
     }
     CHECK(error == PH_CLOSED);
     return NULL;

@@ -265,10 +265,10 @@ static void core_moves(void) {
     while (take_output(core, ack, &messages_to) != 1) {
         ph_core_due(core, now += 250000);
     }
-    CHECK(ph_core_send(core, &to, "", 0, PH_ONCE, now) == PH_OK);
+    CHECK(ph_core_send(core, &to, "", 0, PH_UNACKNOWLEDGED, now) == PH_OK);
     take_output(core, ack, &messages_to);
     CHECK(messages_to == 0 && ph_core_input(core, ack, sizeof ack, now));
-    CHECK(ph_core_send(core, &to, "", 0, PH_ONCE, now) == PH_OK);
+    CHECK(ph_core_send(core, &to, "", 0, PH_UNACKNOWLEDGED, now) == PH_OK);
     take_output(core, ack, &messages_to);
     CHECK(messages_to == 1);
     ph_core_delete(core);

@@ -129,7 +129,7 @@ static void child_outlives_parent(void) {
 }
 
 static void* flood(void* agent) {
-    while (ph_send(agent, ph_to("job"), kMebibyte, 1000, PH_ONCE) == PH_OK) {
+    while (ph_send(agent, ph_to("job"), kMebibyte, 1000, PH_UNACKNOWLEDGED) == PH_OK) {
     }
     return NULL;
 }

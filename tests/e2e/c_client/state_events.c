@@ -37,13 +37,19 @@ static void check(bool holds, int line) {
 
 /* clang-format off */
 static void copies_of_the_sender(void) {
-    COPIES((0), copies_sent_first(it, true, 7, NOW),
+    COPIES((0), copies_sent_first(it, true, false, 7, NOW),
            (.named = true, .attempt = 1, .open = 2, .first_at = NOW, .first_number = 7));
     COPIES((.named = true, .attempt = 1, .open = 2, .first_at = 5),
-           copies_sent_first(it, false, 7, NOW),
+           copies_sent_first(it, false, false, 7, NOW),
            (.named = true, .attempt = 2, .open = 6, .first_at = 5));
-    COPIES((.attempt = ATTEMPT_MAX, .open = 4), copies_sent_first(it, false, 7, NOW),
+    COPIES((.attempt = ATTEMPT_MAX, .open = 4), copies_sent_first(it, false, false, 7, NOW),
            (.attempt = 2, .open = 5));
+    COPIES((0), copies_sent_first(it, false, true, 0, 0),
+           (.only_repeated = true, .attempt = 1, .open = 2));
+    COPIES((.attempt = 1, .open = 2), copies_sent_first(it, false, true, 0, 0),
+           (.attempt = 2, .open = 6));
+    COPIES((.only_repeated = true, .attempt = 1, .open = 2),
+           copies_sent_first(it, false, false, 0, 0), (.attempt = 2, .open = 6));
     COPIES((0), copies_sent_last(it), (.is_whole = true));
     COPIES((.is_whole = true, .open = 6), copies_renumbered(it), (.is_whole = true, .open = 1));
     COPIES((.open = 6), copies_renumbered(it), (0));
@@ -85,13 +91,14 @@ static void events_of_the_peer(void) {
     PEER((0), presence_ack(it, NOW), (.heard_at = NOW));
     PEER((.code = PH_NO_PROVIDER), presence_reached(it), (0));
     ROW(presence, (0), presence_incarnation(it, 1, NOW) == PROCESS_FIRST,
-        (.incarnation = 1, .incarnation_at = NOW));
+        (.incarnation = 1, .incarnation_at = NOW, .known_since = NOW));
     ROW(presence, (.incarnation = 1, .closed_at = 5),
         presence_incarnation(it, 1, NOW) == PROCESS_SAME,
         (.incarnation = 1, .closed_at = 5, .incarnation_at = NOW));
     ROW(presence, (.incarnation = 1, .closed_at = 5, .is_closing = true),
         presence_incarnation(it, 2, NOW) == PROCESS_RESTARTED,
-        (.incarnation = 2, .previous_incarnation = 1, .incarnation_at = NOW));
+        (.incarnation = 2, .previous_incarnation = 1, .incarnation_at = NOW, .known_since = NOW,
+         .took_over_at = NOW));
     ROW(presence, (.incarnation = 2, .previous_incarnation = 1),
         presence_incarnation(it, 1, NOW) == PROCESS_INVALID,
         (.incarnation = 2, .previous_incarnation = 1));
@@ -110,6 +117,9 @@ static void events_of_the_peer(void) {
     PEER((0), presence_closing_notice(it, NOW),
          (.gone = true, .gone_since = NOW, .closed_at = NOW));
     PEER((0), presence_trouble(it, NOW), (.troubled_at = NOW));
+    PEER((0), presence_age(it, 1000, NOW), (.took_over_at = EARLIER));
+    PEER((.took_over_at = 5), presence_age(it, 1000, NOW), (.took_over_at = 5));
+    PEER((0), presence_age(it, NOW, NOW), (.took_over_at = 1));
 }
 
 #define ERROR(...) \

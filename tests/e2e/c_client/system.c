@@ -42,7 +42,9 @@ ssize_t sendmsg(int fd, const struct msghdr* message, int flags) {
 static void send_to_itself(ph_agent* agent) {
     for (int i = 0; i < BURST; ++i) {
         const char data[1000] = {(char)i};
-        CHECK(ph_send(agent, ph_to_agent(ph_agent_id(agent)), data, sizeof data, PH_ONCE) == PH_OK);
+        CHECK(
+            ph_send(agent, ph_to_agent(ph_agent_id(agent)), data, sizeof data, PH_UNACKNOWLEDGED) ==
+            PH_OK);
     }
     for (int i = 0; i < BURST; ++i) {
         ph_message* const message = ph_receive(agent, 10000);

@@ -23,7 +23,7 @@ NOT_IN_MACOS = ONLY_LINUX | {"pipe2", "mempcpy", "memrchr", "getrandom", "malloc
 def library_for_all_programs(build, monkeypatch):
     folder = build.resolve() / "tests/e2e/c_client/posix"
     monkeypatch.setenv("LD_LIBRARY_PATH", str(folder))
-    return folder / "libposthaste.so.1"
+    return folder / "libposthaste.so.2"
 
 
 def imports_of(library):
@@ -103,5 +103,6 @@ def test_through_a_router(build, hosts):
 
 def test_the_python_package(hosts, library):
     hosts.library = library.parent
-    assert Program(hosts, "a", "say(posthaste.library.path())").lines() == [str(library)]
+    loaded, = Program(hosts, "a", "say(posthaste.library.path())").lines()
+    assert library.samefile(loaded)
     python.test_one_task_has_many_posts_on_their_way_and_learns_the_end_of_each(hosts)

@@ -93,7 +93,8 @@ static void floods(void) {
     open_client(&client);
     CHECK(next_event(&client).state == PH_REGISTERED);
     for (int i = 0; i < 10000; ++i) {
-        CHECK(ph_core_send(client.core, &to, kData, sizeof kData, PH_ONCE, now_us()) == PH_OK);
+        CHECK(ph_core_send(client.core, &to, kData, sizeof kData, PH_UNACKNOWLEDGED, now_us()) ==
+              PH_OK);
     }
     const ph_event event = next_event(&client);
     CHECK(event.kind == PH_MESSAGE && client.core->out.blocked);

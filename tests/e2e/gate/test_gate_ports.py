@@ -24,7 +24,7 @@ asyncio.run(agent.run())
 SENDER = """
 with posthaste.blocking.Agent(sys.argv[1], secret_file=sys.argv[2]) as agent:
     for _ in range(10):
-        agent.send("mail/deliver", b"for ada")
+        agent.send("mail/deliver", b"for ada", acknowledge=False)
     try:
         agent.request("mail/deliver", b"for ada", timeout=1)
     except posthaste.PosthasteError:

@@ -90,7 +90,7 @@ def test_without_namespaces_it_shows_the_appliance_and_the_flows(build):
 def test_the_next_steps_work_with_only_the_router_and_the_library(lab, keeps, is_port_taken):
     terminal = Terminal(lab, "laptop")
     for name, built in [(ROUTER, lab.build / ROUTER),
-                        ("tools/client/c/libposthaste.so.1", os.environ["POSTHASTE_LIBRARY"])]:
+                        ("tools/client/c/libposthaste.so.2", os.environ["POSTHASTE_LIBRARY"])]:
         (path := terminal.home / "my build" / name).parent.mkdir(parents=True)
         path.symlink_to(built)
     if is_port_taken:

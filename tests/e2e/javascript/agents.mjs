@@ -1,10 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What the tests in this folder share. ../test_javascript.py starts them, with a router.
+import { fork } from "node:child_process";
+import { once } from "node:events";
+import { appendFileSync, readFileSync } from "node:fs";
 import { setImmediate as nextTurn } from "node:timers/promises";
 
 export const posthaste = await import(`${process.env.PACKAGE}/dist/node.js`);
 export const { ROUTER } = process.env;
 export const PATIENT = { timeout: 60_000 };
+/** For a call that must end by itself: a test that passes cannot have waited for the timeout. */
+export const FOREVER = { timeout: Infinity };
+
+export const range = (length) => [...Array(length).keys()];
 
 let count = 0;
 export const newName = () => `test/${process.pid}/${++count}`;
@@ -31,6 +38,17 @@ export async function pair(test, handler, options = {}) {
   const caller = await open(test);
   await untilOffered(caller, name);
   return { name, provider, caller };
+}
+
+/** A process of charging.mjs, with its agent's `id`. All providers of a name share `charges()`. */
+export async function startProvider(test, name) {
+  const ledger = name.replaceAll("/", "-");
+  appendFileSync(ledger, "");
+  const child = fork(new URL("charging.mjs", import.meta.url), [name, ledger], { execArgv: [] });
+  test.after(() => child.kill("SIGKILL"));
+  const [id] = await once(child, "message");
+  const charges = () => readFileSync(ledger, "utf8").match(/.+/g) ?? [];
+  return Object.assign(child, { id, charges });
 }
 
 /** A promise with its function `resolve`. */

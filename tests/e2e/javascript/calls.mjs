@@ -296,7 +296,7 @@ test("close fails begun requests, returns the others, and tells of unsent messag
   const waiting = assert.rejects(caller.request(provider.id, "", ordered), { delivered: false });
   await caller.send(provider.id, "", { ...ordered, acknowledge: true });
   const signal = await begun;
-  await Promise.all([provider.close(PATIENT), running, waiting]);
+  await Promise.all([provider.close({ ...PATIENT, drain: false }), running, waiting]);
   assert.equal(signal.reason.name, "Closed");
   assert.deepEqual([states[0], states.at(-1)], ["registered", "closed"]);
   await caller.post("no/body", "lost", { ...PATIENT, waitForProvider: true });
@@ -364,7 +364,7 @@ test("close() and process.exit() report what they drop", async (t) => {
   });
   await caller.send(name, "", { ...PATIENT, acknowledge: true });
   await begun;
-  await provider.close();
+  await provider.close({ drain: false });
   assert.deepEqual(provider.warnings, ["cancelled the handlers of 1 accepted messages"]);
   const { stderr } = spawnSync(process.execPath, ["--input-type=module", "-e", `
     const { Agent } = await import(process.env.PACKAGE + "/dist/node.js");

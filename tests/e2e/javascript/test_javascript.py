@@ -12,15 +12,36 @@ import pytest
 import suite
 from client.javascript import build as builder
 from e2e.javascript.javascript_lab import FILE_SERVER, SITE, TESTS, Host, get_or_skip
+from fields import DEREGISTER, REGISTER
 from lab.gate import Gate
+from lab.keyed import write_secrets
 from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS, assert_in_time
 from posthaste.version import VERSION
 from testing import npm
-from testkit.c_programs import CLIENT
+from testkit.c_programs import CLIENT, RouterInOutage
+from testkit.incomplete_router import IncompleteRouter
 from testkit.page import code_blocks
 
 GUIDE = builder.HERE / "README.md"
+BASIC_RECEIVER = """
+import sys
+sys.path.insert(0, sys.argv[1])
+import posthaste_client
+with posthaste_client.Agent("127.0.0.1") as agent:
+    agent.register()
+    print(agent.id)
+    while data := agent.receive().payload:
+        print(data.decode())
+"""
+SENDER = """
+const { Agent } = await import(process.env.PACKAGE + "/dist/node.js");
+const agent = await Agent.open(process.env.ROUTER);
+for (const text of "abc") await agent.send("RECEIVER", text);
+await agent.flush();
+await agent.send("RECEIVER", "");
+await agent.close();
+"""
 
 
 @pytest.fixture(name="node", scope="module")
@@ -45,6 +66,71 @@ def test_the_calls_of_an_agent(host, way):
     host.passes("calls.mjs", way)
 
 
+@pytest.mark.parametrize("way", ["udp", pytest.param("gate", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("program", ["closing.mjs", "subscribing.mjs"])
+def test_accepted_messages_reach_their_handlers_and_subscribers(host, program, way):
+    host.start_router()
+    if way == "gate":
+        host.start_gate()
+    host.passes(program, way)
+
+
+@pytest.mark.slow
+def test_a_sent_message_arrives_once_or_is_reported(host):
+    host.start_router(("agent 11111111-1111-4111-8111-111111111111",
+                       {"port": "local", "address": "127.0.0.1", "udp_port": 5000}))
+    host.passes("sending.mjs")
+
+
+def test_a_basic_client_handles_a_sent_message_once(host):
+    host.start_router()
+    with host.running(sys.executable, "-uc", BASIC_RECEIVER, CLIENT) as receiver:
+        program = SENDER.replace("RECEIVER", receiver.stdout.readline().strip())
+        with host.running(host.node, "--input-type=module", "-e", program) as sender:
+            assert sender.wait(HANG_SECONDS) == 0
+        assert sorted(receiver.communicate(timeout=HANG_SECONDS)[0].split()) == [*"abc"]
+
+
+@pytest.mark.slow
+def test_a_request_runs_at_most_once_when_its_provider_crashes(host):
+    host.start_router()
+    host.passes("crashes.mjs")
+
+
+@pytest.mark.slow
+def test_a_request_runs_at_most_once_when_the_router_crashes(host):
+    host.start_router()
+    crashing = host.router.process
+    with host.running(host.node, TESTS / "router_crash.mjs", str(crashing.pid)) as program:
+        crashing.wait(HANG_SECONDS)
+        host.router.start()
+        output = program.communicate(timeout=3 * HANG_SECONDS)[0]
+    assert program.returncode == 0, output
+
+
+def test_a_publisher_learns_of_its_losses(host):
+    def tenant(name, **keys):
+        secret = write_secrets(host.lab.folder / f"{name}.secret", name * 10)
+        return f"tenant {name}", {"secret_file": secret, **keys}
+    host.start_router(tenant("billing"), tenant("audit", accept_from="billing"),
+                      tenant("shop", capabilities="shared/*", exclusive=False),
+                      ("capabilities", {"fan_out_max": 2}), identity="token")
+    host.passes("publishing.mjs")
+
+
+@pytest.mark.parametrize("kind", [REGISTER, DEREGISTER])
+def test_a_subscriber_that_closes_in_an_outage(node, package, kind):
+    with RouterInOutage(kind) as router:
+        subprocess.run([node, TESTS / "outage.mjs"], check=True, timeout=HANG_SECONDS,
+                       env={"PACKAGE": str(package), "ROUTER": f"127.0.0.1:{router.port}"})
+
+
+def test_a_router_that_may_not_know_all_providers(node, package):
+    with IncompleteRouter() as router:
+        subprocess.run([node, TESTS / "incomplete.mjs"], check=True, timeout=HANG_SECONDS,
+                       env={"PACKAGE": str(package), "ROUTER": f"127.0.0.1:{router.port}"})
+
+
 def test_batching_survives_a_change_of_destination(host):
     host.start_router()
     host.passes("batching.mjs")
@@ -53,18 +139,19 @@ def test_batching_survives_a_change_of_destination(host):
 def test_the_examples_of_the_guide(host):
     host.start_router()
     Gate(host.lab, port=4748, space=host.space)
-    (start,), (streaming,), (tickets,) = (
-        code_blocks(GUIDE, name) for name in ("quick-start", "streaming", "tickets"))
+    (start,), (streaming,), (pubsub,), (tickets,) = (
+        code_blocks(GUIDE, name) for name in ("quick-start", "streaming", "pubsub", "tickets"))
     (host.lab.folder / "node_modules").mkdir()
     (host.lab.folder / "node_modules/posthaste").symlink_to(host.package)
     (host.lab.folder / "guide.mjs").write_text(
-        start.replace("await Promise.all", f"{streaming}await Promise.all")
+        start.replace("await Promise.all", f"{streaming}{pubsub}await Promise.all")
         + "const fetch = async (path) => ({ text: () => (console.log(path), 'abc') });\n"
         + tickets.replace("wss://app.example", "ws://127.0.0.1:4748")
         + "console.log(agent.state);\nawait agent.close();\n")
     with host.running(host.node, "guide.mjs") as guide:
         printed = guide.communicate(timeout=HANG_SECONDS)[0]
-    assert printed.splitlines() == ["hello Ada", "one", "two", "three", "/ticket", "registered"]
+    assert printed.splitlines() == [
+        "hello Ada", "one", "two", "three", "prices/tea 4.20", "/ticket", "registered"]
     assert guide.returncode == 0
 
 

@@ -108,7 +108,9 @@ def test_streams_of_a_killed_provider_are_reset_and_new_ones_go_to_another(two):
     caller, chosen, other, (near, _) = two
     chosen.link.kill()
     await_reset(near)
-    assert caller.link.await_line(f"^lost the provider {chosen.link.id} .*process has exited.*; ")
+    # The other provider may confirm the exit before the closed port resets the stream.
+    assert caller.link.await_line(
+        f"^lost the provider {chosen.link.id} .*(process has exited|its port .* is closed).*; ")
     both_ways(*caller.ends(other))
 
 

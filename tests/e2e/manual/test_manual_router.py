@@ -107,7 +107,7 @@ def test_the_programs_of_the_chapter_on_agents(lab):
     body = caller + textwrap.indent(f"print(answer.data)\n{stream}\n{ticks}\n", "    ")
     (publish,) = code_blocks(AGENTS, "subscribe-then-publish")
     body += "async with posthaste.Agent('127.0.0.1') as subscriber, agent as publisher:\n"
-    body += textwrap.indent(f"{publish}await publisher.close()\nawait subscriber.drain()\n", "    ")
+    body += textwrap.indent(publish, "    ")
     (terminal.home / "caller.py").write_text(
         f"{head}async def main(ticks):\n{textwrap.indent(body, '    ')}"
         "asyncio.run(main([b'1', b'2']))\n")

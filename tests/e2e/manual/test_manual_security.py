@@ -218,8 +218,8 @@ def test_a_tenant_of_subscribers_gets_the_topic_of_an_exclusive_tenant(site):
     site.reload(site.ini + section)
     for count, lines in ((1, 1), (2, 3)):  # the second event goes to two subscribers
         site.first.run(listen)
-        site.await_everywhere("show capability events/billing/paid",
-                              lambda answer, count=count: answer.get("available") == count)
+        site.await_everywhere("show capabilities", lambda answer, count=count: any(
+            row["subscribers"] == count for row in answer["capabilities"]))
         site.first.run(publish)
         wait_until(lambda lines=lines: site.first.log.read_text().count('"order-42"') == lines,
                    HANG_SECONDS, "the event")

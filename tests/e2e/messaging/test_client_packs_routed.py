@@ -157,11 +157,13 @@ async def main(name):
             await caller.send(name, b"%100d" % number)
             while number % 50 == 0 and (message := old.receive(0)) is not None:
                 got[old].append(int(message.payload))  # a pack is no number
-        await until(lambda: got[new])
-        if not got[old]:
-            got[old].append(int((await asyncio.to_thread(old.receive, PATIENCE)).payload))
-    numbers = got[new] + got[old]
-    say(len(numbers) == len(set(numbers)), bool(got[old]))
+        flushed = asyncio.ensure_future(caller.flush(PATIENCE))
+        while not flushed.done():  # it confirms only what it reads
+            if (message := await asyncio.to_thread(old.receive, 0.1)) is not None:
+                got[old].append(int(message.payload))
+        await flushed
+        await until(lambda: len(got[new] + got[old]) >= 2_000)
+    say(sorted(got[new] + got[old]) == [*range(2_000)], bool(got[new] and got[old]))
 asyncio.run(main(sys.argv[2]))
 """, peers.name).lines() == ["True True"]
 

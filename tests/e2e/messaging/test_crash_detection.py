@@ -40,7 +40,7 @@ asyncio.run(main())
 CALLER = NAMES + """
 async def main():
     async with posthaste.Agent(ROUTER) as agent:
-        replies = await asyncio.gather(*(agent.request(name, b"", timeout=PATIENCE)
+        replies = await asyncio.gather(*(agent.request(name, timeout=PATIENCE, repeat="if-gone")
                                          for name in NAMES))
         say(*(reply.data.decode() for reply in replies))
 asyncio.run(main())

@@ -1,6 +1,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What subscribers and publishers learn about a subscriber's outage."""
+import asyncio
 import itertools
+import os
+import subprocess
+import sys
 import uuid
 
 import pytest
@@ -10,8 +14,11 @@ from lab.laboratory import PatientAgent, client
 from lab.link import Link
 from lab.namespaces import wait_until
 from lab.timing import HANG_SECONDS
-from testkit.c_programs import compile_c
+from testkit.c_programs import RouterInOutage, compile_c, linked_with, output_of
 from testkit.gate_ends import GateHost
+from testkit.hosts import CLIENT
+
+import posthaste.blocking
 
 EXTENDED_FRAME, UNREACHABLE = 256, 512
 TLV_OUTAGES, TLV_SUBSCRIBERS_AFTER, TLV_SUBSCRIBER = 55, 69, 70
@@ -35,6 +42,24 @@ int clock_gettime(clockid_t clock, struct timespec* now) {
     return (int)result;
 }
 """
+CLOSING_SUBSCRIBER = """
+#include <posthaste.h>
+#include <stdio.h>
+int main(int, char** words) {
+    const char* const offers[] = {"news", NULL};
+    ph_agent* const agent = ph_open(words[1], &(ph_options){.capabilities = offers});
+    ph_end(agent);
+    printf("%d", (int)ph_agent_outages(agent));
+    ph_close(agent);
+}
+"""
+
+
+@pytest.fixture(name="isolated", params=[client.REGISTER, client.DEREGISTER],
+                ids=["register", "deregister"])
+def address_of_a_router_in_an_outage(request):
+    with RouterInOutage(request.param) as router:
+        yield f"127.0.0.1:{router.port}"
 
 
 def subscribe(agent: PatientAgent, *tlvs: tuple[int, bytes]) -> dict[int, bytes]:
@@ -53,7 +78,7 @@ def listed_flags(publisher: PatientAgent) -> dict[uuid.UUID, int]:
         try:
             return publisher.request(client.QUERY, QUERY)
         except client.Refused as refusal:
-            if "lacks routes" not in str(refusal):
+            if not str(refusal).startswith("overloaded"):
                 raise
             return None
     tlvs = client.decode_tlvs(wait_until(reply).payload)
@@ -80,6 +105,44 @@ def test_a_removed_subscriber_gets_a_notice(lab) -> None:
 def test_each_ack_of_a_session_repeats_its_start(lab) -> None:
     agent = GateHost(lab).udp_agent()
     assert subscribe(agent)[TLV_OUTAGES] == subscribe(agent)[TLV_OUTAGES]
+
+
+def test_an_agent_gets_its_notice_before_close_returns(isolated) -> None:
+    async def main():
+        notices = []
+        agent = posthaste.Agent(isolated, on_missed=notices.append)
+        agent.serve("news", print)
+        async with agent:
+            assert not notices
+        assert [notice.messages for notice in notices] == [0] and agent.outages == 1
+    asyncio.run(main())
+
+
+def test_a_blocking_agent_gets_its_notice_before_close_returns(isolated) -> None:
+    notices = []
+    agent = posthaste.blocking.Agent(isolated, on_missed=notices.append)
+    agent.serve("news", print)
+    with agent:
+        assert not notices
+    assert len(notices) == agent.outages == 1
+
+
+def test_a_c_agent_counts_an_outage_in_which_it_ends(isolated, build, tmp_path) -> None:
+    (source := tmp_path / "closing.c").write_text(CLOSING_SUBSCRIBER)
+    library = linked_with(build.resolve() / "tools/client/c")
+    assert output_of(compile_c(tmp_path / "closing", source, *library), isolated) == "1"
+
+
+@pytest.mark.parametrize("words, lines", [(["listen", "news"], 1),
+                                          (["serve", "news", "--", "cat"], 0)])
+def test_only_the_listening_command_prints_a_notice_at_its_end(isolated, words, lines) -> None:
+    with subprocess.Popen([sys.executable, "-m", "posthaste", "--router", isolated, *words],
+                          env={**os.environ, "PYTHONPATH": str(CLIENT)}, text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.PIPE) as command:
+        assert "registered" in command.stdout.readline()
+        command.terminate()
+        errors = command.communicate(timeout=HANG_SECONDS)[1].splitlines()
+    assert len(errors) == lines and all("may have missed" in line for line in errors), errors
 
 
 def test_a_subscriber_counts_suspended_time(lab, monkeypatch) -> None:

@@ -119,6 +119,7 @@ def test_clients_pass_a_link_that_drops_long_packets_in_silence(lab, build, host
     with Peers(hosts, programs_of(build, lab.folder)) as peers:
         peers.provider(kind)
         caller = peers.caller(kind)
+        lab.clock.let_pass(0.2)  # a router cannot vouch for a request lost in its first 50 ms
         for size in SIZES:
             answer = caller.request(peers.name, "echo", size)
             assert (answer.name, answer.data) == ("ok", padded("echo", size))

@@ -215,6 +215,7 @@ def test_calls_wait_for_a_provider_that_has_not_started(hosts, blocking):
     caller = Program(hosts, "a", f"""
         from concurrent.futures import ThreadPoolExecutor
         with posthaste.blocking.Agent(ROUTER) as agent, ThreadPoolExecutor() as pool:
+            agent.providers("job")  # waits until the new router can vouch for its lists
             options = dict(wait_for_provider=True, timeout=None)
             posted = [agent.post("job", b"%d" % n, conversation=1, **options) for n in range(50)]
             asked = [pool.submit(agent.request, "job", b"plain", **options),

@@ -176,7 +176,8 @@ def test_close_says_what_did_not_arrive_and_ends_other_calls(hosts: TwoHosts) ->
             agent.close(timeout=0.2)
         except posthaste.Undelivered as error:
             asking.join()
-            say(sorted((len(each.data), each.to == other) for each in error.messages), agent.state)
+            say(sorted((len(each.data), str(each.to) == other) for each in error.messages),
+                agent.state)
         """)
     assert sender.lines() == ["Closed", "[(5, True), (5000, True)] closed"]
     assert len(hosts.router.agents()) == 1
@@ -185,7 +186,7 @@ def test_close_says_what_did_not_arrive_and_ends_other_calls(hosts: TwoHosts) ->
 @pytest.mark.timed
 def test_close_is_silent_about_a_message_of_one_frame_that_is_sent_once(hosts: TwoHosts) -> None:
     _, sender = receiver_and_sender(hosts, """
-        agent.send(other, bytes(1400))  # in two frames, until probes have confirmed its size
+        agent.send(other, bytes(1400), acknowledge=False)  # two frames, until its size is probed
         agent.close(timeout=0.2)
         say(agent.state)
         """)

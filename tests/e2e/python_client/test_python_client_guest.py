@@ -153,8 +153,8 @@ def test_callbacks_and_logging_handlers_may_wait_for_threads_that_use_the_agent(
             agent.post("nobody", b"")
             agent.send("nobody", bytes(MIB))
             agent.wait(lambda: len(answers) == 3, PATIENCE)
-        say(*answers)
-        """).lines() == ["b'state' b'log' b'log'"]
+            say(*answers, outcome(agent.flush))
+        """).lines() == ["b'state' b'log' b'log' Undelivered"]
 
 
 @pytest.mark.slow
@@ -182,13 +182,13 @@ def test_greenlets_serve_call_and_fork(hosts):
         say(os.waitpid(child, 0)[1])
         with posthaste.blocking.Agent(ROUTER) as agent, gevent.Timeout(0.05, False):
             while True:
-                agent.send("nobody", b"")
+                agent.send("nobody", b"", acknowledge=False)
         stop()
         start("together", 30)()
         """, **WITH_LOG).lines() == ["300", "300", "0", "300"]
 
 
-@pytest.mark.parametrize("ending", ["await provider.close()", "pass"], ids=["close", "exit"])
+@pytest.mark.parametrize("ending", ["await provider.close(0)", "pass"], ids=["close", "exit"])
 def test_cancelled_handlers_are_logged(hosts, ending):
     assert Program(hosts, "a", f"""
         provider, begun = posthaste.Agent(ROUTER), asyncio.Semaphore(0)

@@ -45,7 +45,7 @@ def application_with_the_package(build, tmp_path_factory):
     folder = tmp_path_factory.mktemp("hosts") / "application"
     shutil.copytree(pathlib.Path(__file__).with_name("python_hosts"), folder)
     shutil.copy(CLIENT / "examples/fastapi_app.py", folder)
-    library = build.resolve() / "tools/client/c/libposthaste.so.1"
+    library = build.resolve() / "tools/client/c/libposthaste.so"
     subprocess.run([sys.executable, "-Bm", "pip", "install", "--no-index", "--target", folder,
                     CLIENT], env={**os.environ, "POSTHASTE_LIBRARY": str(library)}, check=True)
     zipapp.create_archive(folder, folder.with_suffix(".pyz"), main="processes:main")

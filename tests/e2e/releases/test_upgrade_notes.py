@@ -95,7 +95,7 @@ class NotedUpgrade:
 
 def test_an_upgrade_and_a_rollback_by_the_notes_fail_no_call(lab, earlier_build, earlier_clients):
     upgrade, new = NotedUpgrade(lab, earlier_build), program(lab.build, "posthaste")
-    library = "tools/client/c/libposthaste.so.1"
+    library = "tools/client/c/libposthaste.so"
     old_agents = upgrade.start_agents(earlier_clients, earlier_clients / "build-release" / library)
     routers = upgrade.cluster.routers.values()
     upgrade.flows()

@@ -4,14 +4,16 @@ import ctypes
 import dataclasses
 from ctypes import POINTER, byref, c_bool, c_char_p, c_int, c_size_t, c_uint, c_uint64, c_void_p
 
-from .calls import Received
+from .calls import Received, number_of
 
-OK, CLOSED, PENDING, MESSAGE, ANSWER, ACKNOWLEDGE, NEVER = 0, 102, 114, 0, 1, 1, 2**64 - 1
-STATE, CHANGED = 2, 3  # kinds of events
+OK, CLOSED, PENDING, NEVER = 0, 102, 114, 2**64 - 1
+MESSAGE, ANSWER, STATE, CHANGED, LOST = 0, 1, 2, 3, 10  # kinds of events
+ONCE, ACKNOWLEDGE, UNACKNOWLEDGED = range(3)
 ERRORS = {1: "UnknownAgent", 2: "NoProvider", 3: "NoProvider", 7: "Refused", 100: "NoAnswer",
-          101: "Failed", 102: "Closed", 110: "Gone", 111: "NoAnswer"}
+          101: "Failed", 102: "Closed", 110: "Gone", 111: "NoAnswer", 118: "Incomplete",
+          119: "Incomplete"}
 DELIVERED = None, False, True  # enum delivered
-REPEATS = ("if-gone", "never", "if-silent")
+REPEATS = ("default", "never", "if-silent", "if-gone")
 STRATEGIES = ("sticky", "priority", "weighted", "least-loaded")
 Id = ctypes.c_ubyte * 16
 
@@ -59,6 +61,7 @@ PROTOTYPES = {
     "return_request": (None, P, P, TIME),
     "withdraw_for_good": (c_int, P, c_char_p, TIME),
     "ph_core_providers": (TIME, P, c_char_p, TIME, TIME),
+    "ph_core_known_providers": (TIME, P, c_char_p, TIME, TIME),
     "ph_core_gather": (TIME, P, c_char_p, P, SIZE, P, TIME, TIME),
     "ph_core_gather_with_priority": (TIME, P, c_char_p, P, SIZE, P, c_int, TIME, TIME),
     "ph_with_priority": (Address, Address, c_int), "ph_priority_of": (c_int, P),
@@ -73,6 +76,9 @@ PROTOTYPES = {
     "offer_sharing": (None, P), "siphash_of": (c_uint64, P, c_uint64),
     "pubsub_entries_of": (SIZE, P), "set_jumbo_bytes": (None, P, c_uint),
     "leftovers_of": (SIZE, P), "set_burst_frames": (None, P, c_uint),
+    "ph_core_unread": (SIZE, P), "set_new_id": (None, P), "can_send": (c_bool, P, P, TIME),
+    "ph_is_publication": (c_bool, P),
+    "begin_plain_flush": (c_uint, P, TIME), "is_flushing_plain": (c_bool, P, c_uint),
     "set_inbox_bytes": (None, P, SIZE),
     "connection_step": (c_int, P, P, c_uint, P), "connection_used": (None, P, P, TIME),
     "connection_heard": (None, P), "connection_changed": (None, P, P, c_uint, c_int, TIME),
@@ -135,6 +141,8 @@ class CCore:
         self.c.set_jumbo_bytes(self.core, 8_972)
         self.requests = {}  # by ticket; also gatherings, and messages with receipts
         self.messages = []  # other acknowledged ones on their way
+        self.plain = {}  # by number: plain messages on their way, whose failures are events
+        self.failures = []  # (time, error) of some of them
         self.states = []  # as reported to the program
         self.change_results = []  # of the events PH_CHANGED
         self.held = set()  # addresses of messages
@@ -149,16 +157,26 @@ class CCore:
 
     def due(self, now):
         due = self.c.ph_core_due(self.core, micro(now))
-        if self.requests:  # so this is a caller, which waits for no messages
+        if self.requests or self.plain:  # so this is a caller, which waits for no messages
             while (stray := self.receive(now)) is not None:
                 self.release(stray.handle)
-        if self.messages and not self.c.ph_core_unreported(self.core):
-            # The library tells only whether all have arrived.
-            failed = self.c.ph_core_failure(self.core)
+        if self.plain and not self.c.ph_core_unreported(self.core):
+            while self.plain:
+                self.plain.popitem()[1].answer(b"", {})
+        if self.messages:
+            self._end_messages(now)
+        return None if due == NEVER else due / 1e6
+
+    def _end_messages(self, now):
+        """The library tells only whether all have arrived, and the error of one that has not."""
+        if error := self.c.ph_core_failure(self.core):
+            self.failures.append((now, name_of(error)))
+        if not self.c.ph_core_unreported(self.core):
             while self.messages:
                 call = self.messages.pop()
-                call.fail("some failed", None) if failed else call.answer(b"", {})
-        return None if due == NEVER else due / 1e6
+                call.failures = self.failures
+                call.fail("some failed", None) if self.failures else call.answer(b"", {})
+            self.failures = []
 
     def output(self):
         datagram, router, datagrams = c_void_p(), c_uint(), []
@@ -199,9 +217,20 @@ class CCore:
             call.answer(*self._read(answer) if call.is_request else (b"", {}))
         self.c.ph_free(answer)
 
+    def _lose(self, event, delivered):
+        data, _ = self._read(event.message)
+        self.c.ph_free(event.message)
+        for _ in range(event.ticket):
+            end = 4 + int.from_bytes(data[:4], "big")
+            message, data = data[4:end], data[end:]
+            if message[:7].isdigit() and (call := self.plain.pop(number_of(message), None)):
+                assert message == call.data
+                call.fail(name_of(event.error), DELIVERED[delivered])
+        assert not data
+
     def receive(self, now):
         event = Event()
-        if not self.requests:
+        if not self.requests and not self.plain:
             self.c.ph_core_due(self.core, micro(now))  # it tells the time
         while True:
             delivered = self.c.next_event_delivered(self.core)
@@ -210,6 +239,8 @@ class CCore:
             if event.kind == ANSWER:
                 assert event.ticket in self.requests, "a call has ended twice"
                 self._end(self.requests[event.ticket], event.error, event.message, delivered)
+            elif event.kind == LOST:
+                self._lose(event, delivered)
             elif event.kind == STATE:
                 self.states.append(event.state)
             elif event.kind == CHANGED:
@@ -279,14 +310,24 @@ class CCore:
         self.c.ph_core_forget(self.core, call.handle, micro(now))
 
     def send(self, call, now):
-        if self.tells_each_outcome and not call.once:
+        flags = UNACKNOWLEDGED if call.bare else ONCE if call.plain else ACKNOWLEDGE
+        if self.tells_each_outcome and flags == ACKNOWLEDGE:
             self._start(self.c.send_with_receipt, call, now)
             return
         call.timeout = None  # it has none
-        flags = 0 if call.once else ACKNOWLEDGE
-        assert self.c.ph_core_send_in(*self._arguments(call), flags, micro(now)) == OK
-        if not call.once:
+        if self.tells_each_outcome and flags == ONCE:
+            self.serve_a_binding()
+            self.plain[call.number] = call
+        elif not call.bare:
             self.messages.append(call)
+        assert self.c.ph_core_send_in(*self._arguments(call), flags, micro(now)) == OK
+
+    def can_send(self, call, now):
+        """Whether a program's send() of this plain message would return without waiting."""
+        return self.c.can_send(self.core, byref(self._address(call)), micro(now))
+
+    def unread(self):
+        return self.c.ph_core_unread(self.core)
 
     def send_to_all(self, name, data, now, priority=5, traceparent=""):
         to = self.c.ph_with_priority(self.c.ph_to_all(name.encode()), priority)

@@ -31,14 +31,16 @@ class Call:
     to: bytes | str
     size: int = 8
     is_request: bool = True
-    once: bool = False  # a message without acknowledgement
+    # With neither of the next two, a message is sent with PH_ACKNOWLEDGE.
+    plain: bool = False  # a message with the default, PH_ONCE
+    bare: bool = False  # a message without acknowledgement
     gathers: bool = False  # a request to all providers
     waits: bool = False  # until its destination has started
     timeout: float = 30.0
     conversation: int | None = None
     strategy: str = "sticky"
     priority: int = 5
-    repeat: str = "if-gone"
+    repeat: str = "default"
     repeats_max: int | None = None
     headers: dict = dataclasses.field(default_factory=dict)
     traceparent: str = ""
@@ -59,6 +61,7 @@ class Call:
         self.started_at, self.ended_at = self.clock.now, math.inf
         self.outcome = self.delivered = self.handle = self.stream = None
         self.begun = []  # (time, process)
+        self.failures = []  # of a message without a receipt: (time, error), its own or another's
         self.parts_sent = self.parts_taken = self.parts_ahead = 0
 
     def __str__(self):

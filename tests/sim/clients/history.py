@@ -11,8 +11,8 @@ from .wire import REGISTER
 SECONDS = 6.0  # of calls and faults
 LONG = 25.0  # a timeout that outlasts all faults
 SLACK = 0.002  # seconds by which a timer may be late
-REPORT_SECONDS = 0.04  # until a report has passed the router, at most
-DEFAULT_RETRIES = 2
+NEWS_SECONDS = 2.0  # a search after a move asks about so much time before its message
+RETRIES = 2  # of a call that allows retries and gives no number
 JOB = "job"
 
 
@@ -173,12 +173,6 @@ class History:
                     assert latest < call.number, f"{latest} has overtaken {call}"
                     last[key, may_leave] = call.number
 
-    def _is_taken_for_gone(self, provider, call):
-        """No caller knows of a provider whose report was lost with a router that then forgot it."""
-        return provider.forgotten and any(
-            0 <= crashed_at - at < REPORT_SECONDS and process is provider
-            for at, process in call.begun for crashed_at in self.world.cluster.crashed_at)
-
     def check_once(self):
         conversations = collections.defaultdict(list)
         for call in self.world.calls:
@@ -188,8 +182,7 @@ class History:
             if call.repeat == "if-silent":
                 continue
             for (_, first), (at, _) in zip(call.begun, call.begun[1:]):
-                assert first.gone_at <= at or self._is_taken_for_gone(first, call), \
-                    f"{call} was begun twice, and the first provider lives"
+                assert first.gone_at <= at, f"{call} was begun twice, and the first provider lives"
             if (key := self._conversation(call)) and call.outcome == "ok" and call.begun:
                 conversations[key].append((call.begun[-1], call))
         for begun in conversations.values():
@@ -197,15 +190,15 @@ class History:
                 is_late_retry = len(earlier.begun) > 1 and before[0] > after[0]
                 (_, first), (at, second) = (after, before) if is_late_retry else (before, after)
                 assert first is second or first.gone_at <= at or first.lapsed or \
-                    first.gave_up_offer or second.gone_at < math.inf or \
-                    self._is_taken_for_gone(second, call), \
+                    first.gave_up_offer or second.gone_at < math.inf, \
                     f"{call} has changed its conversation's provider"
 
     def check_errors(self):
         for call in self.world.calls:
+            # Only a crash of the receiver that has accepted it excuses a plain message.
             unread = not call.is_request and any(
-                not each.alive and each.gone_at > call.started_at or call in each.queued_at_death
-                for each in self.providers)
+                not (call.plain or each.alive) and each.gone_at > call.started_at or
+                call in each.queued_at_death for each in self.providers)
             assert call.begun or call.outcome != "ok" or unread, f"{call} is said to have arrived"
             assert not call.begun or call.delivered is not False, \
                 f"{call} was delivered, and has ended with {call.outcome}"
@@ -231,9 +224,19 @@ class History:
 
     @staticmethod
     def _retries_of(call):
-        if call.repeat == "never":
-            return 0
-        return DEFAULT_RETRIES if call.repeats_max is None else call.repeats_max
+        if not call.is_request:
+            return 0 if call.plain else RETRIES
+        if call.repeats_max is None:
+            return 0 if call.repeat in ("default", "never") else RETRIES
+        return 0 if call.repeat == "never" else call.repeats_max
+
+    def _has_no_witness(self, call):
+        """Whether the call has failed as incomplete after every router had lost its memory of the
+        providers that may have it."""
+        return any(error == "Incomplete" and call.started_at <= until and
+                   all(any(call.started_at - NEWS_SECONDS < at < until for at in starts)
+                       for starts in self.world.cluster.restarted_at)
+                   for until, error in [(call.ended_at, call.outcome), *call.failures])
 
     def check_progress(self):
         """A call with enough time fails only if a provider has gone, or does not exist. An agent
@@ -241,7 +244,8 @@ class History:
         gone = {process.id for process in self.providers if process.gone_at < math.inf}
         departures = sum(process.gone_at < math.inf for process in self.providers)
         # A death that no router has seen is silence.
-        lapsed = any(each.lapsed and not each.seen_dead for each in self.world.processes)
+        lapsed = any(each.lapsed and (each.alive or not each.seen_dead)
+                     for each in self.world.processes)
         for call in self.world.calls:
             if call.to == "mistyped":
                 assert call.outcome != "ok"
@@ -256,6 +260,8 @@ class History:
             elif any(each.id == call.to and each.registered_at > call.started_at
                      for each in self.providers):
                 pass  # it did not exist yet
+            elif self._has_no_witness(call):
+                assert call.delivered is None
             elif gone and self.had_silence and (call.outcome, call.delivered) == ("NoAnswer", None):
                 pass  # a provider has vanished while the message was not reported
             elif gone and self.had_silence and call.conversation and call.delivered is False and \

@@ -23,7 +23,7 @@ size_t leftovers_of(const ph_core* core) {
                  core->quotas.sums.held[REPLY_BYTES] + core->arrivals.transfers.count +
                  core->arrivals.open_bytes + core->quotas.sums.held[OUT_OF_ORDER_BYTES] +
                  (core->queries != NULL ? 1 : 0) + core->receipts.table.count +
-                 core->receipts.unawaited + core->gatherings.all.count +
+                 core->receipts.unawaited + core->plain.open + core->gatherings.all.count +
                  core->gatherings.calls.count + core->backlog.jobs +
                  (core->ended ? 0 : core->quotas.sums.held[HANDLERS]) +
                  (list_is_empty(&core->moves.recalls) ? 0 : 1);
@@ -80,9 +80,29 @@ uint64_t send_with_receipt(ph_core* core,
                            uint64_t timeout,
                            uint64_t now) {
     struct call call = call_of(context, timeout);
-    struct outgoing message = {.to = to, .data = data, .bytes = bytes, .acknowledge = true};
+    struct outgoing message = outgoing_of(to, data, bytes, PH_ACKNOWLEDGE);
     call.receipt = RECEIPT;
     return send_start(core, &message, &call, now) == PH_OK ? message.ticket : 0;
+}
+
+/* As for an agent whose id is not given. */
+void set_new_id(ph_core* core) {
+    core->has_new_id = true;
+}
+
+bool can_send(ph_core* core, const ph_address* to, uint64_t now) {
+    core->now = now;
+    return has_room_to_send(core, to, PH_ONCE);
+}
+
+/* A binding's flush, as far as it concerns plain messages. */
+uint32_t begin_plain_flush(ph_core* core, uint64_t now) {
+    batches_due(core, NEVER, now);
+    return plain_begin_flush(core);
+}
+
+bool is_flushing_plain(ph_core* core, uint32_t flush) {
+    return plain_is_flushing(core, flush);
 }
 
 /* What ph_flush() does before it waits. */

@@ -29,6 +29,10 @@ uint64_t send_with_receipt(ph_core* core,
                            const ph_context* context,
                            uint64_t timeout,
                            uint64_t now);
+void set_new_id(ph_core* core);
+bool can_send(ph_core* core, const ph_address* to, uint64_t now);
+uint32_t begin_plain_flush(ph_core* core, uint64_t now);
+bool is_flushing_plain(ph_core* core, uint32_t flush);
 void begin_flush(ph_core* core, uint64_t now);
 bool next_event_is_undelivered(const ph_core* core);
 /* These return the `enum delivered` that a binding would report for an error. */

@@ -82,6 +82,8 @@ class Process:
         self.wake_at = math.inf
         self.core = core(self.id, offers, len(world.cluster.up), random.getrandbits(32),
                          self.clock.now)
+        if like is None:
+            self.core.c.set_new_id(self.core.core)
         self._wake(self.clock.now)
 
     # What happens to it.

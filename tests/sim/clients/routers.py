@@ -56,6 +56,7 @@ class Cluster:
         self.script = Script()
         self.up = [True] * routers
         self.crashed_at = []
+        self.restarted_at = [[] for _ in range(routers)]
         self.sessions = {}  # by id, as routers have acknowledged them
         self.requests = []  # all that were sent to a router, but not again with a new cookie
         self.errors = collections.Counter()  # of routers, by code
@@ -113,6 +114,7 @@ class Cluster:
     def restart(self, router):
         self.crash(router)
         self.up[router] = True
+        self.restarted_at[router].append(self.clock.now)
         self._routers[router].launch()
         self.sessions = {agent: session for agent, session in self.sessions.items()
                          if session.router != router}

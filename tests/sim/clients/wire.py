@@ -7,6 +7,7 @@ MESSAGE, REGISTER, HEARTBEAT, DEREGISTER, QUERY, QUERY_REPLY, ACK, ERROR = 1, *r
 HELLO, COOKIE, STATS_REPORT = 23, 24, 29
 UNKNOWN_CAPABILITY, NO_PROVIDER, MALFORMED, UNAUTHORISED, OVERLOADED, TOO_LARGE = 2, 3, 6, 7, 10, 11
 WANT_ERROR, FRAGMENT, PACKED, REPORT, EXTENDED, PROBE, ATTEMPT = 1, 16, 32, 128, 256, 1024, 0x7000
+UNREACHABLE, UNSETTLED = 512, 1024  # in the frames of a router
 TO_ALL, TO_PROVIDER = 2, 0x80
 RUNNING, DRAINING = 1, 2
 TLV_DRAINED = 58  # it has no value
@@ -14,6 +15,10 @@ TLV_DRAINED = 58  # it has no value
 
 def flags_of(datagram):
     return datagram[8] << 8 | datagram[9]
+
+
+def with_flags(frame, flags):
+    return frame[:8] + flags.to_bytes(2, "big") + frame[10:]
 
 
 def payload_of(datagram):

@@ -56,7 +56,7 @@ class Bottleneck(Link):
 
 class Request(Call):
     """Calls `ended` with its outcome."""
-    parts_taken = 0
+    parts_taken, begun = 0, ()
 
     def __init__(self, to, data, ended):
         super().__init__(to, timeout=TIMEOUT)

@@ -213,7 +213,7 @@ def test_a_turn_that_crosses_the_exit_of_its_provider_moves(pool, after):
 
 def test_no_turn_overtakes_one_that_was_queued_at_a_provider_that_has_ended(pool):
     old = pool.add()
-    turns = [pool.ask(2, conversation=7) for _ in range(2)]
+    turns = [pool.ask(2, conversation=7, repeat="if-gone") for _ in range(2)]
     new = pool.add(wait=0.1)
     old.later(0, old.core.end, pool.clock.now)
     pool.clock.run(0.05)
@@ -242,12 +242,12 @@ def test_a_handover_moves_no_turn_behind_later_ones_that_have_left(pool):
 @pytest.mark.parametrize("end", ["close", "crash", None])
 def test_after_a_withdrawal_a_conversation_leaves_behind_its_queued_turns(pool, end):
     old = pool.add()
-    turns = [pool.ask(2, conversation=7) for _ in range(2)]
+    turns = [pool.ask(2, conversation=7, repeat="if-gone") for _ in range(2)]
     pool.clock.run(0.1)
     new = pool.add(wait=0.1)
     old.later(0, old.core.withdraw, JOB, pool.clock.now)
     pool.clock.run(0.1)
-    turns.append(pool.ask(0, conversation=7))
+    turns.append(pool.ask(0, conversation=7, repeat="if-gone"))
     pool.clock.run(0.5)
     if end == "close":
         old.core.finish(0.1, pool.clock.now)
@@ -312,9 +312,10 @@ def roll_under_load(pool):
             conversation = choice((None, None, 1, 2, 3))
             call = Call(JOB, choice((8, 8, 5_000)), timeout=60, conversation=conversation,
                         is_request=conversation != 3 or choice((False, True)))
+            call.plain = not call.is_request and choice((False, True))
             if call.is_request:
                 call.work, call.parts = choice((0, 0.3, 1.5)), choice((0, 0, 3))
-                call.repeat = choice(("if-gone", "never"))
+                call.repeat = choice(("default", "default", "if-gone", "never"))
                 if random.random() < 0.1:
                     pool.clock.after(random.uniform(0, 7), cancel_if_sent, pool, caller, call)
             pool.clock.after(random.uniform(0, 6), caller.call, call)

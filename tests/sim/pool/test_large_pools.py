@@ -61,7 +61,9 @@ def test_a_lost_request_costs_a_few_frames(core, routers, change, offer):
     with contextlib.closing(Pool(core, 200, routers, offer=offer)) as pool:
         events = {"none": lambda: None, "join": lambda: pool.start([NAME]),
                   "leave": lambda: close(pool.providers[0])}
-        assert pool.lose_requests(20, events[change]) < 20
+        # Without a retry, they would fail: the provider that leaves may have had them.
+        repeat = "if-gone" if change == "leave" else "default"
+        assert pool.lose_requests(20, events[change], repeat=repeat) < 20
 
 
 @pytest.mark.sampled
@@ -129,11 +131,15 @@ def test_no_request_runs_twice_while_a_large_pool_changes(core, seeds):
             for _ in range(pick.randint(1, 3)):
                 pool.clock.after(pick.uniform(0, 0.1), change_pool, pool, pick,
                                  pick.choice((0.01, 0.03, 0.1)))
-            for caller in pool.callers * 30:
-                caller.later(pick.uniform(0, 0.1), caller.call, Call(NAME, work=0.8))
+            for number, caller in enumerate(pool.callers * 30):
+                caller.later(pick.uniform(0, 0.1), caller.call,
+                             Call(NAME, work=0.8, repeat="default" if number % 2 else "if-gone"))
             pool.clock.run(0.2)
             pool.settle()
             for call in pool.calls:
+                if call.repeat == "default":
+                    assert len(call.begun) <= 1, f"seed {seed}: {call} has run twice"
+                    continue
                 assert call.outcome == "ok", f"seed {seed}: {call} has ended with {call.outcome}"
                 assert all(not first.alive or first.core.has_ended() for _, first in call.begun[:-1]
                            ), f"seed {seed}: {call} has run twice"

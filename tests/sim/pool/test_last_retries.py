@@ -40,8 +40,8 @@ def test_requests_that_crash_their_providers_spare_the_backlog(pool, keeps_id, w
     pool.process = type("Crashing", (Supervised,), {"keeps_id": keeps_id})
     for _ in range(4):
         pool.add(wait=0.05)
-    calls = [pool.ask(CRASH_WORK if number in (20, 60, 100, 140) else 0.05, waits=waits, timeout=80)
-             for number in range(400)]
+    calls = [pool.ask(CRASH_WORK if number in (20, 60, 100, 140) else 0.05, waits=waits, timeout=80,
+                      repeat="if-gone") for number in range(400)]
     pool.settle(80)
     assert sum(call.outcome != "ok" for call in calls if call.work != CRASH_WORK) <= 12
     assert max(len(call.begun) for call in calls) == 3

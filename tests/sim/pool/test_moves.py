@@ -153,10 +153,10 @@ def test_the_router_selects_again_after_a_slow_recall(pool):
 def test_a_call_that_waits_for_its_provider_continues_when_that_dies(pool, kind):
     first = pool.add()
     to = first.id if "capability" in kind else JOB
-    running = pool.ask(2, conversation=7, waits=True)
+    running = pool.ask(2, conversation=7, waits=True, repeat="if-gone")
     pool.add(wait=0.6)
     first.kill()
-    waiting = pool.ask(0, to, waits=True, **kind)
+    waiting = pool.ask(0, to, waits=True, repeat="if-gone", **kind)
     pool.clock.run(0.3)
     pool.start([JOB], first)
     pool.settle()

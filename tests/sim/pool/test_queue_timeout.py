@@ -33,7 +33,7 @@ def test_a_request_is_rejected_when_it_has_waited_that_long(pool, options):
 
 
 def test_a_rejection_after_a_retry_does_not_claim_that_nothing_has_run(pool):
-    first, call = pool.add(), pool.ask(10)
+    first, call = pool.add(), pool.ask(10, repeat="if-gone")
     second = pool.add()
     second.set_queue_timeout(0.5)
     pool.ask(10, second.id)

@@ -179,10 +179,11 @@ def test_unacknowledged_reports_back_off_and_leave_the_registration_alone(pool, 
 
 
 @pytest.mark.parametrize("timeout, lost, seconds",
-                         [(0, 1, 0), (5, 0, 0), (5, 3, 0.1), (5, 9, 0.12)])
+                         [(0, 1, 0), (5, 0, 0.02), (5, 3, 0.1), (5, 9, 0.12)])
 @pytest.mark.parametrize("drains", [False, True])
 def test_the_final_report_survives_loss_and_hardly_delays_closing(
         pool, timeout, lost, seconds, drains):
+    """Without a loss, the provider stays only for one RTO, for the sake of its recent caller."""
     replica = pool.add()
     pool.ask(0)
     pool.clock.run(INTERVAL, lambda: sent(pool))

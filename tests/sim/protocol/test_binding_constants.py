@@ -41,7 +41,7 @@ def with_prefix(c, prefix):
 def javascript_enum(file, name):
     members, value = {}, -1
     body = re.search(rf"const enum {name} \{{(.*?)\}}", (SCRIPTS / file).read_text(), re.S)[1]
-    for member, given in re.findall(r"(\w+)(?: = (\d+))?", body):
+    for member, given in re.findall(r"(\w+)(?: = (\d+))?", re.sub("//.*", "", body)):
         value = int(given) if given else value + 1
         members[re.sub(r"\B(?=[A-Z])", "_", member).upper()] = value
     return members
@@ -59,7 +59,7 @@ def test_python_has_every_verb_kind_and_flag(c, prefix):
 
 def test_the_errors_and_states_of_python(c):
     expected = {name: value for name, value in with_prefix(c, "PH_").items()
-                if value >= native.NO_ANSWER and value <= native.GATE_REFUSED or
+                if value >= native.NO_ANSWER and value <= native.INCOMPLETE_SEARCH or
                 name in ("UNKNOWN_AGENT", "RATE_LIMITED", "TOO_LARGE", "CONFLICT", "FORBIDDEN")}
     assert {name: getattr(native, name) for name in expected} == expected
     assert native.REPEATS == {name: c[f"PH_{name.upper().replace('-', '_')}"]

@@ -115,7 +115,8 @@ def test_closing_does_not_wait_for_late_reports(scenes):
     ask_steadily(scene, 5, 0.01)
     provider, start = scene.providers[0], scene.clock.now
     provider.later(0.0, lambda: provider.core.finish(5, start))
-    assert scene.clock.run(0.01, lambda: provider.id not in scene.cluster.sessions)
+    # It drains and stays for one RTO. The late ACK of a reply would take a second.
+    assert scene.clock.run(0.15, lambda: provider.id not in scene.cluster.sessions)
     assert provider.core.c.ph_core_failure(provider.core.core) == 0
 
 

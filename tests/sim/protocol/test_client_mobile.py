@@ -132,7 +132,7 @@ def test_messages_from_a_failed_router_do_not_delay_the_failover(scenes, ignored
         [] if router == 0 and frame[32:48] == phone.id and frame[3] in ignored else None
     for number in range(100):
         scene.backend.later(number / 30, scene.backend.call,
-                            Call(phone.id, is_request=False, once=True))
+                            Call(phone.id, is_request=False, bare=True))
     assert scene.clock.run(2.05, lambda: scene.cluster.sessions[phone.id].router == 1)
     assert len(phone.received) > 20
 

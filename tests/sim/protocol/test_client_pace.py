@@ -104,16 +104,16 @@ def test_idle_agents_spread_over_an_interval_that_changes(sites):
     assert 950 < len(beats) < 1_050 and most_in_a_second(beats) < 40
 
 
-@pytest.mark.parametrize("work", ["request", "once", "unreported"])
+@pytest.mark.parametrize("work", ["request", "bare", "unreported"])
 def test_work_brings_a_heartbeat_at_once_and_then_every_second(sites, work):
     site = sites(1, 10)
     provider = site.add("job")
     caller = idle_agent(site)
     site.clock.run(2)
     provider.stall(8 * (work == "unreported"))
-    site.clock.after(0, caller.call, Call("job", is_request=work == "request", once=work == "once",
+    site.clock.after(0, caller.call, Call("job", is_request=work == "request", bare=work == "bare",
                                           work=8))
-    began, seconds = site.clock.now, 2.9 if work == "once" else 8
+    began, seconds = site.clock.now, 2.9 if work == "bare" else 8
     beats = site.requests(seconds, HEARTBEAT, caller)
     assert beats[0].at < began + 0.001 and max(gaps(beats)) < 1.001 and len(beats) >= seconds
     site.clock.run(7)
@@ -146,7 +146,7 @@ def test_an_agent_that_gets_work_leaves_a_dead_router_as_soon_as_ever(sites, pau
     agent = idle_agent(site)
     site.cluster.crash(0)
     site.clock.run(pause)
-    agent.call(Call("job", is_request=False, once=True))
+    agent.call(Call("job", is_request=False, bare=True))
     assert site.clock.run(max(0, 1 - pause) + 1.001, lambda: site.router_of(agent) == 1)
 
 
@@ -179,7 +179,7 @@ def test_work_ends_the_long_wait_at_a_silent_router(sites):
     site.clock.run(60)
     site.next_request(REGISTER)
     site.cluster.restart(0)
-    agent.call(Call("job", is_request=False, once=True))
+    agent.call(Call("job", is_request=False, bare=True))
     assert site.clock.run(1.001, lambda: site.router_of(agent) == 0)
 
 
@@ -188,7 +188,7 @@ def test_only_agents_with_work_hurry_at_a_crowded_router_that_shuts_down(sites):
     agent = idle_agent(site)
     site.script.leaving.add(0)
     assert len(site.requests(25)) == 2
-    agent.call(Call("job", is_request=False, once=True))
+    agent.call(Call("job", is_request=False, bare=True))
     assert len(site.requests(1)) >= 9
 
 
@@ -234,7 +234,7 @@ def test_an_agent_that_gets_work_does_not_wait_long_for_its_router(sites):
     site = sites(2)
     agent = forgotten_agent(site, 10)
     assert len(site.requests(5, REGISTER)) == 1
-    agent.call(Call("job", is_request=False, once=True))
+    agent.call(Call("job", is_request=False, bare=True))
     assert site.clock.run(0.01, lambda: site.router_of(agent) == 1)
 
 

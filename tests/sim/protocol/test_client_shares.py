@@ -110,8 +110,8 @@ def test_a_conversation_stays_in_order_when_others_fill_the_table(scene):
 
 @pytest.mark.parametrize("crashes_after", [0, 0.05])
 @pytest.mark.parametrize("options, deaths", [
-    ({}, 3), ({"conversation": 1}, 3), ({"repeat": "if-silent"}, 3), ({"repeats_max": 4}, 5),
-    ({"repeats_max": 0}, 1)])
+    ({}, 1), ({"repeat": "if-gone"}, 3), ({"repeat": "if-gone", "conversation": 1}, 3),
+    ({"repeat": "if-silent"}, 3), ({"repeats_max": 4}, 5), ({"repeats_max": 0}, 1)])
 @pytest.mark.sampled
 def test_a_request_ends_few_providers(scene, crashes_after, options, deaths):
     scene.cluster.set_lease(30)

@@ -72,14 +72,17 @@ def test_packs_streams_and_headers_pass_a_black_hole_that_opens_later(scenes):
 
 
 def test_a_backlog_that_is_fragmented_anew_completes_one_message_after_another(scenes):
-    scene = scenes(delay=0.03)
-    to = scene.providers[0].id
-    scene.seconds(to)
-    narrow(scene.caller, 1_300)
-    before = scene.caller.up.datagrams
-    calls = [scene.ask(to, 3_000) for _ in range(300)]
-    assert scene.clock.run(10, lambda: calls[29].begun)
-    assert scene.caller.up.datagrams - before < len(calls)
+    def datagrams_for_the_first_30(backlog):
+        scene = scenes(delay=0.03)
+        to = scene.providers[0].id
+        scene.seconds(to)
+        narrow(scene.caller, 1_300)
+        before = scene.caller.up.datagrams
+        calls = [scene.ask(to, 3_000) for _ in range(backlog)]
+        assert scene.clock.run(10, lambda: all(call.begun for call in calls[:30]))
+        return scene.caller.up.datagrams - before
+    # If all were half sent at once, each further message would add a datagram.
+    assert datagrams_for_the_first_30(600) < datagrams_for_the_first_30(300) + 30
 
 
 @pytest.mark.parametrize("by_id", [True, False])
@@ -129,10 +132,10 @@ def test_a_message_that_is_sent_once_passes_and_so_do_packs(scenes):
     provider = scene.providers[0]
     scene.seconds(provider.id)
     narrow(provider, 1_372)
-    sent = [scene.ask(provider.id, size, is_request=False, once=True)
+    sent = [scene.ask(provider.id, size, is_request=False, bare=True)
             for size in (*[100] * 100, 1_400)]
     scene.clock.run(1)
-    sent.append(scene.ask(provider.id, 1_400, is_request=False, once=True))
+    sent.append(scene.ask(provider.id, 1_400, is_request=False, bare=True))
     scene.clock.run(1)
     assert provider.received[1:] == sent
 
@@ -141,7 +144,7 @@ def test_messages_that_are_sent_once_to_a_capability_follow_a_router_s_error(sce
     scene = scenes()
     scene.script.datagram_bytes = 1_372
     for _ in range(2):
-        last = scene.ask("job", 1_340, is_request=False, once=True)
+        last = scene.ask("job", 1_340, is_request=False, bare=True)
         scene.clock.run(0.1)
     assert scene.providers[0].received == [last]
 
@@ -161,7 +164,7 @@ def test_histories_keep_the_contract_while_paths_become_narrow(core, seeds):
 def test_a_retried_request_does_not_lower_the_datagram_size_to_the_minimum(scenes):
     scene = scenes(2)
     scene.script.datagram_bytes = 1_300
-    call = scene.ask(size=1_300, headers={"needs": "a probe"}, work=1)
+    call = scene.ask(size=1_300, headers={"needs": "a probe"}, work=1, repeat="if-gone")
     scene.await_begun(call).kill()
     scene.settle()
     second = call.begun[1][1]

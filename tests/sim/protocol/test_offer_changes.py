@@ -86,6 +86,16 @@ def test_constant_changes_are_confirmed_and_displace_no_heartbeat(sites, offers)
     assert all(TLV_LOAD in each.tlvs for each in heartbeats)
 
 
+def test_a_postponed_change_does_not_hide_that_the_session_is_lost(sites):
+    site = sites()
+    del site.script.answers
+    site.script.waits[0, REGISTER] = 0.05
+    site.change(0, "new")
+    site.clock.run(0.2)
+    site.cluster.restart(0)
+    assert site.reaches(1, 1.5)
+
+
 @pytest.mark.parametrize("per_second, crash_at, options", [
     (1, 1.3, {}), (40, 0.03, {}), (40, 0.07, {"offers": SEVERAL_FRAMES}),
     (4, 1, {"gated": True})])

@@ -72,7 +72,7 @@ def test_a_new_agent_takes_another_port_at_once(scene):
     heir, begun = scene.heir(delay=0.02).inherit(scene.former), scene.clock.now
     scene.send_for(0.5)
     assert heir.registered_at < begun + 0.15 and scene.cluster.errors[CONFLICT] == 1
-    assert not scene.notices
+    assert all(b"subscribers that reject this tenant" in notice for notice in scene.notices)
     scene.assert_serves_only_its_tenant(heir)
 
 
@@ -122,7 +122,7 @@ def test_messages_that_overtake_the_ack_frame_are_not_lost(scene):
         late.append(arrival) if arrival[1][3:5] == bytes((ACK, REGISTER)) else hear(*arrival)
     assert scene.clock.run(1, lambda: late)
     scene.clock.run(0.02)
-    call = caller.call(Call("job", is_request=False, once=True))
+    call = caller.call(Call("job", is_request=False, bare=True))
     scene.clock.run(0.1)
     assert heir.message_frames == 1 and not heir.received
     hear(*late[0])

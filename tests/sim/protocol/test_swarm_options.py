@@ -18,12 +18,13 @@ NOT_DRAWN = {
         ph_sockets_work ph_fail_with ph_options.port""",
     "a shorter form of a function that is drawn": """
         ph_to ph_to_agent ph_core_new ph_core_input ph_core_output ph_core_request
-        ph_core_request_traced ph_core_send ph_core_send_traced ph_core_reply""",
+        ph_core_request_traced ph_core_send ph_core_send_traced ph_core_reply
+        ph_publish ph_subscribe ph_unsubscribe""",
     "changes no behaviour": """
         ph_version ph_error_text ph_header_value ph_agent_id ph_agent_missed ph_agent_outages
         ph_agent_state ph_stream_parts ph_last_progress ph_remaining_ms ph_free_gathered
         ph_core_router ph_core_last_capability ph_core_last_provider ph_core_missed ph_core_outages
-        ph_identity.context PH_REPEAT_RANGE""",
+        ph_agent_unread ph_identity.context PH_REPEAT_RANGE""",
     "ph_core_new_as() uses it, with the library's own host": """
         ph_core_new_with ph_key_open ph_key_id ph_host ph_crypto ph_key""",
     "a type that has no options": """

@@ -4,6 +4,7 @@ import pytest
 
 from lab.clock import wait_until
 from lab.site import R1, R2, R3, SHARED
+from sim.sites.agents import Traffic
 
 FAILOVER_SECONDS = 20.0  # less than a lease
 ROUTE_PORT = 7947
@@ -47,6 +48,30 @@ def test_agents_leave_a_router_without_a_fabric_and_return(site, agent, networks
                2 * FAILOVER_SECONDS, pause=0.1)
     assert_reaches(agent(R3), staying, *moving)
     assert all(readiness(site))
+
+
+@pytest.mark.parametrize("lease, pause", [(30.0, 8.0), (300.0, 45.0)])
+def test_a_router_that_has_missed_two_moves_does_not_call_the_provider_gone(
+        site, opened_site, lease, pause):
+    """It sends to the provider's first port until the lease expires. ICMP would mean a crash."""
+    agents = opened_site[1]
+    moving = agents.guest("moving", R3, R1, R2, capability="a/turns", lease=lease).opened()
+    site.faults.stop(3).undo()  # so that it has an even older port
+    wait_until(lambda: site.routers_of(moving.id) == [3], 3 * FAILOVER_SECONDS, pause=0.5)
+    site.lab.clock.let_pass(3.0)
+    caller = agents.pinned_guest("caller", 3).opened()
+    turn = Traffic("request", ("a/turns",), conversations=(1,), turns=1, timeout=2.0)
+    caller.add(turn)
+    wait_until(lambda: [call.outcome for call in caller.calls] == ["ok"])
+    agents.pinned_guest("staying", 3, "a/turns").opened()
+    with site.faults.cut(3, "fabric", "mgmt"):
+        await_at(site, 1, moving)
+        with site.faults.stop(1):
+            site.lab.clock.let_pass(pause)
+            caller.add(turn)
+            site.lab.clock.let_pass(3.0)
+    assert caller.calls[1].outcome and not caller.calls[1].arrivals
+    assert not any("port unreachable" in text for _, _, text in agents.record.log_lines())
 
 
 def test_routers_that_are_all_cut_off_keep_their_agents(site, agent):

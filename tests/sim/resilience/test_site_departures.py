@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Routers tell callers whether a missing provider has deregistered or may still run."""
+"""Routers tell callers whether a missing provider has deregistered or may still run.
+
+That verdict decides whether a request with `if-gone` is retried, so most tests use this policy."""
 import signal
 
 import pytest
@@ -34,7 +36,7 @@ def add_provider(agents):
 def test_a_removed_provider_keeps_its_request(build, routers):
     with opened(build, 1, Scenario(routers=routers)) as (site, agents):
         provider, caller = start(site, agents, R1)
-        call = caller.call("stuck", WORK, timeout=4.0)
+        call = caller.call("stuck", WORK, timeout=4.0, repeat=Repeat.IF_GONE)
         agents.clock.let_pass(0.1)
         add_provider(agents)
         site.routers[1].command("agent", "remove", provider.id)
@@ -50,7 +52,7 @@ def test_a_short_lease_that_expires_is_no_deregistration(build, routers):
         for number in site.numbers:
             site.configure(number, {"agents": {"lease_min_ms": 100}})
         provider, caller = start(site, agents, R1, lease=0.2)
-        call = caller.call("stuck", WORK, timeout=4.0)
+        call = caller.call("stuck", WORK, timeout=4.0, repeat=Repeat.IF_GONE)
         agents.clock.let_pass(0.05)
         provider.process.send_signal(signal.SIGSTOP)
         add_provider(agents)
@@ -68,7 +70,7 @@ def test_a_stalled_caller_waits_for_a_provider_that_it_never_saw(build, routers,
             caller.call("request", WORK)
             agents.clock.let_pass(1)
         with mute(site):
-            call = caller.call("request", WORK, timeout=15.0)
+            call = caller.call("request", WORK, timeout=15.0, repeat=Repeat.IF_GONE)
             agents.clock.let_pass(0.005)
             caller.process.send_signal(signal.SIGSTOP)
             agents.clock.let_pass(3)
@@ -85,7 +87,7 @@ def test_a_stalled_caller_waits_for_a_provider_that_it_never_saw(build, routers,
 def test_a_provider_that_closes_at_a_dead_router_deregisters_elsewhere(build, delay):
     with opened(build, 1, Scenario()) as (site, agents):
         provider, caller = start(site, agents, R1, R2)
-        call = caller.call("stuck", WORK)
+        call = caller.call("stuck", WORK, repeat=Repeat.IF_GONE)
         agents.clock.let_pass(0.1)
         add_provider(agents)
         with site.faults.cut_power(1):
@@ -103,7 +105,7 @@ def test_a_deregistration_outlives_a_router_that_has_not_told_the_others(build):
             provider.process.send_signal(signal.SIGTERM)
             agents.clock.let_pass(0.01)
             with site.faults.cut(1, "edge"):
-                caller.add(Traffic("request", [WORK], burst=20, turns=1))
+                caller.add(Traffic("request", [WORK], burst=20, turns=1, repeat=Repeat.IF_GONE))
                 agents.clock.let_pass(6)
         assert [call.outcome for call in caller.calls] == ["ok"] * 20
 
@@ -111,7 +113,7 @@ def test_a_deregistration_outlives_a_router_that_has_not_told_the_others(build):
 def test_a_provider_deregisters_at_a_router_that_has_forgotten_it(build):
     with opened(build, 1, Scenario()) as (site, agents):
         provider, caller = start(site, agents, R1)
-        call = caller.call("stuck", WORK)
+        call = caller.call("stuck", WORK, repeat=Repeat.IF_GONE)
         agents.clock.let_pass(0.1)
         add_provider(agents)
         site.routers[1].command("agent", "remove", provider.id)
@@ -127,7 +129,7 @@ def test_a_provider_deregisters_at_a_router_that_has_not_joined_yet(build, seed,
         provider, caller = start(site, agents, R1, R2)
         add_provider(agents)
         with site.faults.start_without(1, "mgmt"):
-            caller.add(Traffic("request", [WORK], burst=20, turns=1))
+            caller.add(Traffic("request", [WORK], burst=20, turns=1, repeat=Repeat.IF_GONE))
             provider.process.send_signal(signal.SIGTERM)
             agents.clock.let_pass(7)
             assert [call.outcome for call in caller.calls] == ["ok"] * 20
@@ -138,7 +140,7 @@ def test_former_providers_fill_several_pages(build):
     with opened(build, 1, Scenario(routers=1)) as (site, agents):
         provider, caller = start(site, agents, R1)
         with mute(site):
-            call = caller.call("request", WORK, timeout=15.0)
+            call = caller.call("request", WORK, timeout=15.0, repeat=Repeat.IF_GONE)
             agents.clock.let_pass(0.005)
             caller.process.send_signal(signal.SIGSTOP)
             others = [agents.guest("provider", capability=WORK) for _ in range(45)]
@@ -155,7 +157,7 @@ def test_other_routers_remember_a_provider_that_a_restart_has_lost(build):
     with opened(build, 1, Scenario(store=False)) as (site, agents):
         _, caller = start(site, agents, R1)
         with mute(site):
-            call = caller.call("request", WORK, timeout=15.0)
+            call = caller.call("request", WORK, timeout=15.0, repeat=Repeat.IF_GONE)
             agents.clock.let_pass(0.005)
             caller.process.send_signal(signal.SIGSTOP)
             site.faults.kill(1).undo()
@@ -192,7 +194,7 @@ def test_a_provider_whose_first_ack_is_lost_deregisters_elsewhere(build, delay):
             agents.clock.let_pass(0.1)
             assert provider.id in site.routers[1].agents()
             agents.clock.let_pass(delay - 0.1)
-            calls = [caller.call("request", WORK) for _ in range(10)]
+            calls = [caller.call("request", WORK, repeat=Repeat.IF_GONE) for _ in range(10)]
             provider.process.send_signal(signal.SIGTERM)
             agents.clock.let_pass(5)
             assert {(call.outcome, len(call.arrivals)) for call in calls} == {("ok", 1)}

@@ -9,7 +9,7 @@ import uuid
 import pytest
 
 from lab.site import R1, R2, R3
-from sim.sites.agents import Traffic
+from sim.sites.agents import Repeat, Traffic
 from sim.sites.run import opened
 from sim.sites.scenario import WORK, Scenario
 
@@ -71,7 +71,9 @@ def test_few_of_3000_requests_fail_in_an_outage(build, fault, failures_max):
     answered = 0
     for seed in range(1, 6):
         with running(build, seed) as service:
-            service.caller.add(Traffic("request", [WORK], 0.01, turns=REQUESTS))
+            # Without a retry, a request that the lost router had fails if a provider exits.
+            service.caller.add(Traffic("request", [WORK], 0.01, turns=REQUESTS, **(
+                {} if failures_max else {"repeat": Repeat.IF_GONE})))
             service.wait(2)
             fault(service)
             service.wait(9)

@@ -5,6 +5,7 @@ import contextlib
 import pytest
 
 from lab.site import R1, R2, R3
+from sim.sites.agents import Repeat
 from sim.sites.run import opened
 from sim.sites.scenario import Scenario
 
@@ -136,7 +137,7 @@ def test_a_revoked_provider_keeps_its_request(build, delay):
         agents.clock.let_pass(4)
         with site.faults.lack_secret(1):
             agents.clock.let_pass(delay)
-            call = caller.call("stuck", "a/work")
+            call = caller.call("stuck", "a/work", repeat=Repeat.IF_GONE)
             agents.clock.let_pass(0.05)
             agents.guest("provider", R2, capability="a/work").opened()
             agents.clock.wait_until(lambda: call.outcome, pause=0.1)

@@ -4,6 +4,7 @@ foreach name : [
   'ev_default_loop',
   'ev_signal_start',
   'main',
+  'plain_failed',
   'rte_eal_cleanup',
   'rte_eal_hotplug_add',
   'rte_eal_hotplug_remove',
@@ -26,6 +27,7 @@ foreach name : [
   'rte_mempool_free',
   'rte_openlog_stream',
   'rte_zmalloc_socket',
+  'sysconf',
 ]
   simulator_wraps += '-Wl,--wrap=' + name
 endforeach
@@ -76,6 +78,7 @@ simulator = executable(
     'programs/agent.cpp',
     'programs/caller.cpp',
     'programs/payload.cpp',
+    'programs/plain_sends.c',
     'programs/provider.cpp',
     'programs/router.cpp',
     'world.cpp',

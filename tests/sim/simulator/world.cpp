@@ -192,16 +192,16 @@ Json World::start_agent(const Json& command) {
                             .failures = command.value("failures", 0.0),
                             .failure_code = command.value("failure_code", ""),
                             .load = command.value("load", 0U)};
-    const auto agent =
-        std::make_shared<Agent>(AgentSettings{command.at("id"),
-                                              command.at("routers"),
-                                              command.at("key_file"),
-                                              command.at("secret_file"),
-                                              command.at("offer"),
-                                              span_of(command.value("lease", 0.0)),
-                                              handlers,
-                                              command.value("hands_over", false),
-                                              command.value("mtu", std::uint16_t{0})});
+    const auto agent = std::make_shared<Agent>(AgentSettings{command.at("id"),
+                                                             command.at("routers"),
+                                                             command.at("key_file"),
+                                                             command.at("secret_file"),
+                                                             command.at("offer"),
+                                                             span_of(command.value("lease", 0.0)),
+                                                             handlers,
+                                                             command.value("hands_over", false),
+                                                             command.value("mtu", std::uint16_t{0}),
+                                                             command.at("has_new_id")});
     const int pid = start(command, [agent] { return agent->run(); }).pid();
     agents_[pid] = agent;
     return pid;
@@ -222,7 +222,9 @@ Json World::add_traffic(const Json& command) {
                       .then = command.value("then", ""),
                       .strategy = command.value("strategy", PH_STICKY),
                       .repeat = command.at("repeat"),
-                      .retries = command.at("retries"),
+                      .retries = command.at("retries").is_null()
+                                     ? std::nullopt
+                                     : std::optional<unsigned>(command.at("retries")),
                       .priority = command.value("priority", PH_MESSAGE_NORMAL),
                       .round_robin = command.value("round_robin", false),
                       .waits = command.at("waits"),

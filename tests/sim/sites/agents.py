@@ -11,7 +11,7 @@ from typing import Any
 
 from history.agents import Agent, Processes, Roster
 from history.faults import Kind
-from history.record import DEFAULT_RETRIES, Call, Process, Record
+from history.record import Call, Process, Record
 from lab.site import edge_address
 from lab.site_faults import Fault
 
@@ -40,9 +40,10 @@ class Priority(enum.IntEnum):
 
 class Repeat(enum.IntEnum):
     """The values of ph_repeat."""
-    IF_GONE = 0
+    DEFAULT = 0
     NEVER = 1
     IF_SILENT = 2
+    IF_GONE = 3
 
 
 @dataclasses.dataclass(frozen=True)
@@ -63,8 +64,8 @@ class Traffic:
     delay: float = 0.0  # before the first turn
     then: str = ""  # after the last turn: "flush", or "close" with the timeout
     strategy: Strategy = Strategy.STICKY
-    repeat: Repeat = Repeat.IF_GONE
-    retries: int = DEFAULT_RETRIES  # ph_repeat_up_to()
+    repeat: Repeat = Repeat.DEFAULT
+    retries: int | None = None  # ph_repeat_up_to()
     priority: Priority = Priority.NORMAL
     round_robin: bool = False  # use the destinations in order
     waits: bool = False  # ph_wait_for()
@@ -81,7 +82,8 @@ class VirtualRecord(Record):
         super().__init__(lab.folder, roster, kinds)
         self.lines = lab.clock.lines
         self._now = lab.clock.now
-        lab.clock.on_line = self.add_line
+        self._logs: list[tuple[str, float, str]] = []
+        lab.clock.on_line, lab.clock.on_log = self.add_line, self.add_log_line
 
     def write(self, word: str, *values: object) -> None:
         self.lines.append(f"{self._now():.6f} site {word} {json.dumps(values)}")
@@ -94,12 +96,19 @@ class VirtualRecord(Record):
     def read(self) -> VirtualRecord:
         return self
 
+    def add_log_line(self, router: str, at: float, text: str) -> None:
+        self._logs.append((router, at, text))
+        super().add_log_line(router, at, text)
+
+    def log_lines(self) -> Iterator[tuple[str, float, str]]:
+        return iter(self._logs)
+
     def require(self, holds: object, rule: str, text: str) -> None:
         if not holds:
             self.write("violation", rule, text)
 
 
-@dataclasses.dataclass
+@dataclasses.dataclass(eq=False)
 class Running:
     """A process of an agent."""
     owner: VirtualProcesses
@@ -136,10 +145,12 @@ class Running:
         self.owner.clock.do("add_traffic", pid=self.process.pid, **{**vars(traffic), "to": to})
         return self
 
-    def call(self, kind: str, to: str, size: int = 100, timeout: float = 8.0) -> Call:
+    def call(self, kind: str, to: str, size: int = 100, timeout: float = 8.0,
+             repeat: Repeat = Repeat.DEFAULT) -> Call:
         """Begins one call. The agent must have no other traffic."""
         before = len(self.calls)
-        self.opened().add(Traffic(kind, (to,), sizes=(size,), turns=1, timeout=timeout))
+        self.opened().add(Traffic(kind, (to,), sizes=(size,), turns=1, timeout=timeout,
+                                  repeat=repeat))
         self.owner.clock.wait_until(lambda: len(self.calls) > before, pause=0.001)
         return self.calls[before]
 
@@ -152,39 +163,59 @@ class Running:
 class VirtualProcesses(Processes):
     def __init__(self, site: VirtualSite, record: VirtualRecord,
                  traffic: Mapping[str, Sequence[Traffic]],
-                 settings: Mapping[str, dict[str, Any]]) -> None:
+                 settings: Mapping[str, dict[str, Any]], subscriptions: bool = False) -> None:
         super().__init__(site, record.roster)
         self.record = record
         self.clock = site.lab.clock
         self.running: dict[str, Running] = {}  # the newest process of each agent
         self.after_recovery: list[Callable[[], None]] = []  # run once, when all faults are undone
-        self._traffic, self._settings = traffic, settings
+        self._traffic, self._settings, self._subscriptions = traffic, settings, subscriptions
 
     def launch(self, name: str, may_fail: bool = False, **settings: object) -> Running:
         """Starts a further process. `settings` replace those of simulator/programs/agent.h."""
         agent, process = self.roster.agents[name], f"{name}.{next(self._numbers)}"
+        own: Mapping[str, object] = self._settings.get(name) or {}
+        settings = {"offer": " ".join(agent.offers), **own, **settings}
         pid = self.clock.do("start_agent", **{
             "name": process, "host": self.space_of(self.hosts[name]).name,
             "id": self.roster.id_of(name), "routers": self.routers_of(agent),
             "key_file": self.key_file(name), "secret_file": self._site.secret_files[agent.tenant],
-            "offer": agent.capability, **self._settings.get(name, {}), **settings})
+            "has_new_id": agent.is_guest and name not in self.running, **settings})
         self.running[name] = Running(self, VirtualProcess(self.clock, pid),
                                      self.record.process_named(process))
         self.running[name].recorded.may_fail = may_fail
+        self.running[name].recorded.reads_at_once = not settings.get("slots")
         for traffic in self._traffic.get(name, ()):
             self.running[name].add(traffic)
         return self.running[name]
 
     def guest(self, role: str, *routers: str, capability: str = "", tenant: str = "a",
-              host: int = GUEST_HOST, **settings: Any) -> Running:
+              host: int = GUEST_HOST, topic: str = "", **settings: Any) -> Running:
         """Starts a new agent. Without `routers` it has all, in any order."""
         name = f"{role}{len(self.roster.agents)}"
         count = self.roster.routers
         routers = existing(routers or map(
             edge_address, self._site.lab.dice.sample(self._site.numbers, count)), count)
-        self.roster.agents[name] = Agent(name, routers, host, capability, tenant, is_guest=True)
+        self.roster.agents[name] = Agent(name, routers, host, capability, tenant, is_guest=True,
+                                         topic=topic)
         self.hosts[name] = host
         return self.launch(name, **settings)
+
+    def pinned_guest(self, role: str, router: int, capability: str = "", topic: str = "",
+                     **settings: Any) -> Running:
+        """Starts a new agent that has only this router, and is always expected to reach it."""
+        name = f"{role}{len(self.roster.agents)}"
+        self.roster.agents[name] = Agent(name, (edge_address(router),), GUEST_HOST, capability,
+                                         is_guest=True, is_pinned=True, topic=topic)
+        self.hosts[name] = GUEST_HOST
+        return self.launch(name, **settings)
+
+    def receiving(self, name: str) -> dict[str, Any]:
+        """The arguments for a guest that gets the publications of a name. It serves the name, or in
+        a scenario with subscriptions may subscribe to it instead or as well."""
+        ways = (["topic"], ["topic"], ["capability"], ["capability", "topic"])
+        return dict.fromkeys(
+            self._site.lab.dice.choice(ways) if self._subscriptions else ["capability"], name)
 
     def new_capability(self, tenant: str = "a") -> str:
         return f"{tenant}/guests{len(self.roster.agents)}"
@@ -197,6 +228,9 @@ class VirtualProcesses(Processes):
 
     def kill(self, name: str) -> None:
         self.running[name].kill()
+
+    def send_signal(self, name: str, number: int) -> None:
+        self.running[name].process.send_signal(number)
 
     def cut_power(self, host: int) -> Fault:
         """A host and its agents go silent, without ICMP errors. The undo restarts no agent."""

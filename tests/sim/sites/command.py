@@ -62,8 +62,8 @@ def parse_arguments() -> argparse.Namespace:
         parser.error("--hours, --minutes and --jobs must be over 0")
     if options.keep and options.searches:
         parser.error("--keep is for one seed, not for a search")
-    kinds = kinds_for(Scenario(rack=True, conditions=Conditions()) if options.searches
-                      else Scenario.of(options.seed))
+    kinds = kinds_for(Scenario(rack=True, listings=True, conditions=Conditions())
+                      if options.searches else Scenario.of(options.seed))
     try:
         for name in options.fault or ():
             plan_of(name, 0, 0, kinds)
@@ -95,7 +95,7 @@ def run_one(build: pathlib.Path, options: argparse.Namespace) -> bool:
             print("the shortest list of faults that still fails:", *short.faults, "", sep="\n  ")
         print(*short.details(), sep="\n")
     calls = result.record.calls.values()
-    print(result.goals_table(), "", result.pubsub_coverage(),
+    print(result.goals_table(), "", result.pubsub_coverage(), result.lists_coverage(),
           f"seed {options.seed}: {result.seconds:.0f} s, {len(result.faults)} rounds, {len(calls)} "
           f"calls, {sum(call.outcome in ('ok', 'sent') for call in calls)} succeeded; "
           f"{len(result.violations)} violations", result.digest, sep="\n")

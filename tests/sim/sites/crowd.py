@@ -11,6 +11,7 @@ from collections.abc import Iterator
 
 from lab.laboratory import client
 from lab.namespaces import link
+from lab.site_faults import Fault
 
 from .laboratory import VirtualLaboratory
 from .outside_sockets import Endpoint
@@ -21,6 +22,7 @@ INTERFACE = "crowd"
 LEASE = (client.TLV_LEASE, struct.pack("!I", 3_600_000))
 BURST = 25  # requests that are sent at once
 TICK_SECONDS = 0.5
+PATTERNS_EACH = 8
 
 
 def router_address(number: int) -> str:
@@ -91,6 +93,22 @@ class Crowd:
     def remove(self, number: int, count: int) -> None:
         for _ in self._paced(min(count, len(self._agents[number]))):
             self._leave(number)
+
+    def add_patterns(self, number: int, count: int) -> Fault:
+        """So many further agents offer PATTERNS_EACH patterns each, until the undo. Most are
+        long. The last ones are short, to use up the memory that the long ones leave."""
+        agents = []
+        for _ in self._paced(count):
+            agents.append(uuid.UUID(bytes=self._dice.randbytes(16), version=4))
+            size = 50 if len(agents) < 0.9 * count else 3
+            self._send(number, client.REGISTER, agents[-1], LEASE, *(
+                client.encode_pattern("glob", f"{PREFIX}{self._dice.randbytes(size).hex()}/*")
+                for _ in range(PATTERNS_EACH)))
+
+        def leave() -> None:
+            self._agents[number][:0] = agents
+            self.remove(number, count)
+        return Fault(leave)
 
     def change_loads(self, number: int) -> None:
         """Each agent at the router gets a new load, or registers again if it was lost."""

@@ -49,7 +49,7 @@ DEFECTS = (
     Defect("store: an agent that left stays", "controlplane/store/store_file.cpp",
            '"DELETE FROM agent WHERE id = ?"', '"DELETE FROM agent WHERE id = ? AND 0"'),
     Defect("client: any provider takes a repetition", CORE + "arrivals/accepting.c",
-           "(frame->flags & REPEATED) != 0", "false"),
+           "(frame->flags & REPEATED) != 0 ||", "false ||"),
     Defect("client: an unsettled router is believed", CORE + "registration/registration.c",
            "(UNREACHABLE | UNSETTLED)", "UNREACHABLE"),
     Defect("pub/sub: a message is given up instead of retransmitted", CORE + "feeds/feed_history.c",

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from history.record import Call
+from history.rules_delivery import may_stay_unknown
 from lab.site_faults import Fault
 
 from .agents import GUEST_HOST, Running, Strategy, Traffic, VirtualProcesses, ending
@@ -88,20 +89,23 @@ class Pool:
         return Fault()
 
     def _is_done(self) -> bool:
+        """A replica that crashes loses the messages that it has queued."""
+        has_crash = any(not each.runs and each not in self.stopped for each in self.replicas)
         return (self._script_has_ended and not any(each.runs for each in self.stopped)
                 and all(len(each.calls) == self._calls_planned[each.name]
                         for each in self.callers if each.runs)
-                and all(call.arrivals if call.outcome == "ok" else call.outcome
-                        for call in self.calls))
+                and all(call.arrivals or has_crash if call.outcome in ("ok", "accepted")
+                        else call.outcome for call in self.calls))
 
     def check_calls(self) -> None:
         """Stricter rules than the general ones, for a pool in which no replica crashes."""
-        require = self._agents.record.require
+        record, require = self._agents.record, self._agents.record.require
         for call in self.calls:
-            require(call.outcome in ("ok", "cancelled"), "gave up",
+            require(call.outcome in ("ok", "accepted", "cancelled")
+                    or may_stay_unknown(record, call), "gave up",
                     f"{call.label} failed: {call.error}")
         # A replica exits only after its replies have arrived, but cannot know that of its ACKs.
-        for call in (each for each in self.calls if each.kind != "send"):
+        for call in (each for each in self.calls if not each.is_post):
             require(len(call.arrivals) < 2 or call.may_have_left_silent_provider, "twice",
                     f"{call.label} started more than once")
         for caller in self.callers:

@@ -18,10 +18,15 @@ SIZES = ((100,), (100,), (60, 700), (100, 100, 1_300, 5_000))
 def start_publisher(agents: VirtualProcesses, dice: random.Random, capability: str,
                     within: float, then: str = "close", routers: Sequence[str] = ()) -> Running:
     """It opens now, and publishes one, two or many messages after up to `within` seconds."""
-    burst, turns = dice.choice(SHAPES)
-    return agents.guest("publisher", *routers).add(Traffic(
-        "all", (capability,), 0.2, dice.choice(SIZES), burst=burst, turns=turns,
-        timeout=CLOSE_SECONDS, delay=dice.uniform(0.0, within), then=then))
+    shape = dice.choice(SHAPES)
+    return agents.guest("publisher", *routers).add(messages(dice, capability, within, then, shape))
+
+
+def messages(dice: random.Random, capability: str, within: float, then: str = "close",
+             shape: tuple[int, int] | None = None) -> Traffic:
+    burst, turns = shape or dice.choice(SHAPES)
+    return Traffic("all", (capability,), 0.2, dice.choice(SIZES), burst=burst, turns=turns,
+                   timeout=CLOSE_SECONDS, delay=dice.uniform(0.0, within), then=then)
 
 
 def settle(agents: VirtualProcesses, publishers: Sequence[Running],
@@ -32,8 +37,8 @@ def settle(agents: VirtualProcesses, publishers: Sequence[Running],
     agents.expect("hung", CLOSE_SECONDS + SETTLE_SECONDS, lambda: not waiting(),
                   lambda: f"the flush or close of {', '.join(waiting())}")
     sent = collections.Counter(call.to for each in publishers for call in each.calls)
-    if any(each.runs and len(each.recorded.received) < sent[each.recorded.agent.capability]
-           for each in subscribers):
+    if any(each.runs and len(each.recorded.received) < sent[name] for each in subscribers
+           for name in (each.recorded.agent.capability, each.recorded.agent.topic)):
         agents.clock.let_pass(SETTLE_SECONDS + 1.0)
     for each in (*publishers, *subscribers):
         each.kill()

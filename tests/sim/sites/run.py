@@ -78,7 +78,7 @@ def opened(build: pathlib.Path, seed: int, scenario: Scenario
         record.write("run", seed, 0.0)
         site = scenario.site(lab)
         yield site, VirtualProcesses(site, record, scenario.traffic(dice, record.roster),
-                                     scenario.settings(dice, record.roster))
+                                     scenario.settings(dice, record.roster), scenario.subscriptions)
 
 
 def run(build: pathlib.Path, seed: int, faults: Sequence[str] | None = None,

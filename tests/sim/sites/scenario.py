@@ -24,6 +24,7 @@ RING = (Agent("worker1", (SHARED,), 1, WORK), Agent("worker2", (R2, R3, R1), 1, 
         Agent("moving", (R1, R2, R3), MOVING_HOSTS[0]), Agent("third", (R3, R2, R1), 2),
         Agent("hidden", (R2, R1, R3), NAT, tenant="b"), Agent("sharing", (SHARED,), 2, tenant="b"))
 PEERS_MAX = 12
+SUBSCRIBERS = 6  # on average, if all agents had the tenant that may subscribe
 CHANGING_AGENTS = 3  # may change their offers; few, since registrations are slow to simulate
 WORKERS = 12 * (1,) + 4 * (2,) + (3, 3, 4, 8)  # mostly few, since each one slows the simulation
 CLUSTER_SIZES = 2 * (1,) + 3 * (2,) + 6 * (3,) + (4, 5, 6, 7)
@@ -53,6 +54,9 @@ class Scenario:
     routers: int = 3
     distance: float = 0.0  # of DISTANT_HOST
     publishers: int = 0  # short-lived ones in each round
+    listings: bool = False  # the agents call providers() and gather()
+    plain_sends: bool = False  # they also use send(), with and without ACKs
+    subscriptions: bool = False  # some subscribe to the name that others serve
     reply_permissions: int = 0  # the size of the table; 0: the default
     options: tuple[str, ...] = ()  # the enabled ones of swarm.py
     conditions: Conditions | None = None  # None: roomy tables, fast links and no crowd
@@ -67,6 +71,7 @@ class Scenario:
         routers = dice.choice(CLUSTER_SIZES)
         sockets = range(1, routers + 1) if 3 in site.sockets else site.sockets[:routers]
         return dataclasses.replace(site, routers=routers, sockets=tuple(sockets), publishers=2,
+                                   listings=True, plain_sends=True, subscriptions=True,
                                    distance=dice.choice((0.0, 0.0, 0.0, *DISTANCES)),
                                    reply_permissions=dice.choice((0, 0, 50_000, 300_000)),
                                    options=options_of(seed), conditions=Conditions.of(seed))
@@ -127,6 +132,10 @@ class Scenario:
         agents = [*ring, *(Agent(f"agent{number}", dice.choice(lists),
                                  dice.choice((NAT, 1, 2, DISTANT_HOST)), tenant=dice.choice("aabc"))
                            for number in range(len(ring), self.agents))]
+        if self.subscriptions:
+            agents = [dataclasses.replace(agent, topic=WORK)
+                      if agent.tenant == "a" and dice.random() < SUBSCRIBERS / self.agents
+                      else agent for agent in agents]
         pairs = [(one.name, other.name) for one, other in itertools.pairwise((*ring, ring[0]))]
         return Roster({agent.name: agent for agent in agents}, pairs, "worker3", "moving",
                       ("sharing", "guarded"), ACCEPTED if self.rules else {}, self.routers)
@@ -137,7 +146,8 @@ class Scenario:
 
     def settings(self, dice: random.Random, roster: Roster) -> dict[str, dict[str, Any]]:
         swarm = self._swarm(dice)
-        return {name: swarm.settings(agent.capability) for name, agent in roster.agents.items()}
+        return {name: swarm.settings(agent.capability, agent.topic)
+                for name, agent in roster.agents.items()}
 
     def traffic(self, dice: random.Random, roster: Roster) -> dict[str, list[Traffic]]:
         def every(percent: int, burst: int = 1) -> float:
@@ -165,11 +175,19 @@ class Scenario:
                     Traffic("paced", (*peers, WORK), every(1), (2_000,), timeout=30.0)]
             made += [Traffic(kind, (*peers, WORK), every(2), SIZES)
                      for kind in ("forbidden", "forbidden-send") if self.policy]
+            if self.plain_sends:  # they share the conversations of the other messages
+                made += [Traffic("plain-send", peers[:3], every(15, 3), SIZES, (7,), 3),
+                         Traffic("plain-send", (WORK,), every(15, 6), SIZES, (0, 0, 0, 4), 6),
+                         Traffic("bare-send", (*peers[:2], WORK), every(4, 2), SIZES, burst=2)]
             if swarm.uses("to_provider"):
                 providers = [other for other in others if roster.agents[other].capability]
                 made.append(Traffic("request", providers, every(10), SIZES, capability=WORK))
             made = [*map(swarm.vary, made)]
+            made += [Traffic(kind, (WORK,), every(percent))
+                     for kind, percent in (("providers", 15), ("gather", 5)) if self.listings]
             made += swarm.offer_changes(roster.agents[name].tenant) if name in changing else []
+            if self.subscriptions and name in changing and roster.agents[name].offers == [WORK]:
+                made.append(Traffic("offer", (f"+{WORK}",), 2.0))  # it stays a provider
             return made + [Traffic("ping", (to,), 0.1) for one, to in roster.pinged_pairs
                            if one == name]
         return {name: [with_distance(name, each) for each in of(name)] for name in roster.agents}

@@ -31,6 +31,7 @@ class Simulator(Clock):
         self.lines: list[str] = []  # all that has happened: "SECONDS NAME WORD TEXT"
         self.statuses: dict[int, int] = {}  # of the processes that have ended, by pid
         self.on_line: Callable[[str, float, str, str], None] = lambda *_: None  # of an agent
+        self.on_log: Callable[[str, float, str], None] = lambda *_: None  # of a router
         # It is called while time passes, and returns when it wants the next call.
         self.watch: Callable[[], float] = lambda: float("inf")
         # Generators that run while time passes, and when each is due. They yield their pauses.
@@ -84,7 +85,9 @@ class Simulator(Clock):
             if word == "exit":
                 pid, status = rest.split()
                 self.statuses[int(pid)] = int(status)
-            elif word != "log":
+            elif word == "log":
+                self.on_log(name, float(at), rest)
+            else:
                 self.on_line(name, float(at), word, rest[:-1])
 
     def now(self) -> float:

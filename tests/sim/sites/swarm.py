@@ -35,6 +35,10 @@ def traceparent(dice: random.Random) -> str:
     return f"00-{dice.randbytes(16).hex()}-{dice.randbytes(8).hex()}-0{dice.randrange(2)}"
 
 
+def as_pattern(name: str) -> str:
+    return f"{name[:-1]}[{name[-1]}]"
+
+
 # The settings of simulator/programs/agent.h and provider.h.
 AGENT: Draws = {"lease": one_of(20.0, 60.0, 300.0), "mtu": one_of(1_280, 1_400, 1_452, 1_500)}
 HANDLERS: Draws = {"duration": one_of(0.002, 0.02, 0.3), "failures": one_of(0.02, 0.2, 1.0),
@@ -43,7 +47,7 @@ HANDLERS: Draws = {"duration": one_of(0.002, 0.02, 0.3), "failures": one_of(0.02
 PUBLISH: Draws = {"priority": one_of(*Priority), "traceparent": traceparent, "sizes": sizes}
 SEND: Draws = {**PUBLISH, "strategy": one_of(*Strategy), "waits": one_of(True),
                "header_bytes": lambda dice: log_uniform(dice, 1, 16_000)}
-REQUEST: Draws = {**SEND, "repeat": one_of(Repeat.NEVER, Repeat.IF_SILENT),
+REQUEST: Draws = {**SEND, "repeat": one_of(Repeat.NEVER, Repeat.IF_SILENT, Repeat.IF_GONE),
                   "retries": one_of(0, 1, 5, 254), "cancels": one_of(0.2, 0.8)}
 OPTIONS = (*AGENT, *HANDLERS, *REQUEST, "offer_priority", "offer_weight", "offer_pattern",
            "changing_offers", "to_provider", "large_payloads")
@@ -73,17 +77,20 @@ class Swarm:
 
     def _offer(self, name: str) -> str:
         if self._offers_patterns:
-            return f"{name[:-1]}[{name[-1]}]"
+            return as_pattern(name)
         return name + "".join(f"{sign}{self._dice.choice((1, 10, 1_000))}" for sign, option in (
             ("@", "offer_priority"), ("*", "offer_weight")) if self.uses(option))
 
-    def settings(self, capability: str = "") -> dict[str, Any]:
-        return {**self._draw({**AGENT, **HANDLERS}),
-                "offer": capability and self._offer(capability)}
+    def settings(self, capability: str = "", topic: str = "") -> dict[str, Any]:
+        settings = self._draw({**AGENT, **HANDLERS})
+        offers = [self._offer(capability)] if capability else []
+        if topic:
+            offers.append(f"+{as_pattern(topic) if self.uses('offer_pattern') else topic}")
+        return {**settings, "offer": " ".join(offers)}
 
     def vary(self, traffic: Traffic) -> Traffic:
-        draws = (PUBLISH if traffic.kind == "all" else SEND if traffic.kind.endswith("send")
-                 else REQUEST)
+        draws = (PUBLISH if traffic.kind in ("all", "bare-send")
+                 else SEND if traffic.kind.endswith("send") else REQUEST)
         changes = self._draw(draws)
         if self.uses("large_payloads"):
             changes["sizes"] = sizes(self._dice, 2_000_000)

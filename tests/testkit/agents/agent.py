@@ -9,7 +9,8 @@ import resource
 import sys
 import threading
 import uuid
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from typing import Any
 
 import posthaste
 
@@ -45,6 +46,15 @@ def say_got(message: posthaste.Message) -> list[str]:
     say("got", words[0], len(message.data), message.conversation, "x" + message.capability,
         "x" + (message.traceparent or ""))
     return words
+
+
+def offer(owner: posthaste.Agent | posthaste.blocking.Agent, text: str,
+          handler: Callable[[posthaste.Message], Any], **options: bool) -> None:
+    """A text with a leading plus sign is a subscription, as in C."""
+    if text.startswith("+"):
+        owner.subscribe(text[1:], handler)
+    else:
+        owner.serve(text, handler, **options)
 
 
 def numbered(number: int, size: int) -> bytes:
@@ -115,7 +125,7 @@ def handle(message):
 
 
 def provide():
-    agent.serve(OFFER, handle, **({"cancellable": True} if MODE == "cancellable" else {}))
+    offer(agent, OFFER, handle, **({"cancellable": True} if MODE == "cancellable" else {}))
     if MODE != "receiving":
         agent.serve(agent.id, handle)
     serve()
@@ -140,7 +150,7 @@ class Subscriber:
 
     def __init__(self, owner: posthaste.Agent | posthaste.blocking.Agent) -> None:
         self.agent = owner
-        owner.serve(OFFER, self.take if BLOCKING else self.take_in_loop)
+        offer(owner, OFFER, self.take if BLOCKING else self.take_in_loop)
 
     def take(self, message: posthaste.Message) -> None:
         self.missed += message.missed
@@ -206,7 +216,7 @@ def say_outcome(outcome, source=None):
 
 class Caller:
     def __init__(self):
-        self.parts, self.posted = None, []
+        self.parts, self.posted, self.has_sent = None, [], False
         self.loop = asyncio.new_event_loop()
         threading.Thread(target=self.loop.run_forever, daemon=True).start()
 
@@ -235,6 +245,9 @@ class Caller:
             self.posted.append(
                 agent.post(to, data, **options) if BLOCKING else asyncio.run_coroutine_threadsafe(
                     agent.send(to, data, acknowledge=True, **options), self.loop))
+        elif verb == "send":
+            self.has_sent = True
+            self.result(agent.send(to, data, **options))
         elif verb == "burst":
             for each in burst:
                 self.obey("post", to, each, options)
@@ -243,6 +256,8 @@ class Caller:
         elif verb == "flush":
             while self.posted:
                 self.posted.pop().result()
+            if self.has_sent:
+                self.result(agent.flush(options["timeout"]))
             say_outcome(None)
         elif verb == "tenant":
             tenant = self.result(agent.tenant_of(uuid.UUID(to))) or ""
@@ -254,7 +269,7 @@ class Caller:
 
     def run(self):
         for name in OFFERS:
-            agent.serve(name, say_got)
+            offer(agent, name, say_got)
         self.result(agent.open())
         say_id()
         closing = threading.Event()
@@ -283,7 +298,7 @@ def call() -> None:
 
 def record() -> None:
     from recording import Recorder  # the other roles start faster without it
-    asyncio.run(Recorder(agent, OPTIONS["name"], OFFER).run(SCRIPT))
+    asyncio.run(Recorder(agent, OPTIONS["name"], OFFERS).run(SCRIPT))
     sys.exit(1)
 
 

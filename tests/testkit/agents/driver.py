@@ -34,7 +34,8 @@ NUMBERS = itertools.count()
 C_ERRORS = {"0": "ok", "1": "UnknownAgent", "2": "NoProvider", "3": "NoProvider", "7": "Refused",
             "11": "TooLarge", "16": "Forbidden", "100": "NoAnswer", "101": "Failed",
             "102": "Closed", "105": "ValueError", "110": "Gone", "111": "NoAnswer",
-            "112": "Unsupported", "116": "Forbidden", "8": "RateLimited", "115": "RateLimited"}
+            "112": "Unsupported", "116": "Forbidden", "8": "RateLimited", "115": "RateLimited",
+            "118": "Incomplete", "119": "Incomplete"}
 
 
 class Outcome(NamedTuple):

@@ -7,5 +7,5 @@ c_client_programs += shared_library(
   include_directories: client_folder,
   link_args: ['-Wl,-z,nodelete'],
   override_options: unoptimized + ['unity=off'],
-  soversion: '1',
+  soversion: '2',
 )

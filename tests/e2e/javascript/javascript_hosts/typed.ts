@@ -6,6 +6,10 @@ declare const process: { env: { ROUTER: string } };
 
 export const openAsTenant = () => Agent.open([new URL("wss://gate"), "host"], { secretFile: "a" });
 export const unsentData = (error: Undelivered) => new Blob(error.messages.map(({ data }) => data));
+export async function firstPrice(agent: Agent, seen: string[]): Promise<Message | undefined> {
+  await agent.subscribe("news", (message) => seen.push(message.text()));
+  return (await agent.subscribe("prices/*")).receive({ timeout: 1000 });
+}
 // @ts-expect-error A number is not valid message data.
 export const sendNumber = (agent: Agent) => agent.request("text/words", 5);
 // @ts-expect-error The data must not have the type `any`.

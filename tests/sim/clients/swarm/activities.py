@@ -155,7 +155,7 @@ def send_once(history):
     choice, value = history.random.choice, history.draws.value
 
     def send(process):
-        call = Call(choice((JOB, choice(history.providers).id)), is_request=False, once=True,
+        call = Call(choice((JOB, choice(history.providers).id)), is_request=False, bare=True,
                     conversation=choice((None, 5)), priority=value("priority", 5),
                     traceparent=value("traceparent", ""), headers=value("headers", {}))
         call.data = UNRELIABLE.ljust(choice((8, 100, *SIZES[:-2])))
@@ -191,8 +191,9 @@ def queries(history):
 
     def ask(process):
         library = process.core.c
+        providers = library.ph_core_known_providers if len(asked) % 2 else library.ph_core_providers
         asked.append((Query(process, library.ph_core_tenant_of, IdValue(Id(*history.steady.id))),
-                      Query(process, library.ph_core_providers, JOB.encode())))
+                      Query(process, providers, JOB.encode())))
 
     def check():
         assert all(each.error or each.data is not None for each in itertools.chain(*asked))

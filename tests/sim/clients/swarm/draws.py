@@ -28,7 +28,8 @@ SHARED_OPTIONS = {
     "slots": (1, 1, 2, 5), "pattern": ("j*", "j?[a-c]"), "secret_file": (True,),
     "rate_limit": (1_000, 5_000), "to_provider": (True,), "conversation_names": (True,),
     "queue_timeout": (0.003, 0.1, 1)}
-OPTIONS = CALL_OPTIONS | REQUEST_OPTIONS | AGENT_OPTIONS | SHARED_OPTIONS
+# With "defaults", a request has no retry option, and a message is plain.
+OPTIONS = CALL_OPTIONS | REQUEST_OPTIONS | AGENT_OPTIONS | SHARED_OPTIONS | {"defaults": (True,)}
 
 
 class Draws:

@@ -35,6 +35,11 @@ class Swarm:
         super().crowd().world.script.idle_seconds = self.world.cluster.lease / 3
         return self
 
+    def with_defaults(self):
+        """Most calls have the default guarantees, whatever the seed has drawn."""
+        self.draws.rates["defaults"] = 0.8
+        return self
+
     def _burst(self):
         if self.random.random() < self.draws.burst_share:
             super()._burst()

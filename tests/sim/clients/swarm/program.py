@@ -63,9 +63,12 @@ class Program(SlottedProcess):
     def kill(self):
         super().kill()
         self.set_slots(0)
+        unread = self.core.unread()
         while (message := self.core.receive(self.clock.now)) is not None:
+            unread -= not message.wants_reply
             if message.data[:7].isdigit() and self._capability_of(message) != TOPIC:
                 self.queued_at_death.append(self.world.calls[number_of(message.data)])
+        assert unread <= 0 and self.core.unread() == 0, "the count of unread messages is wrong"
 
     def is_open(self):
         return self.gone_at == math.inf
@@ -101,6 +104,8 @@ class Program(SlottedProcess):
         for name in names:
             if name not in fixed:
                 setattr(call, name, self.draws.value(name, getattr(call, name)))
+        if self.draws.value("defaults"):
+            call.repeat, call.repeats_max, call.plain = "default", None, not call.is_request
         self._bytes_left -= call.size + call.answer_size * (1 + call.parts)
         if isinstance(call.to, bytes) and self.draws.applies("to_provider"):
             call.capability = JOB
@@ -125,6 +130,7 @@ class Program(SlottedProcess):
         library.ph_traceparent(message.handle, traceparent)
         context = library.ph_priority_of(message.handle), traceparent.value.decode()
         capability = self._capability_of(message)
+        assert library.ph_is_publication(message.handle) == (capability == TOPIC)
         if message.data.startswith(UNRELIABLE):
             self.core.release(message.handle)
         elif capability == TOPIC:

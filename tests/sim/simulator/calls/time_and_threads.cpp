@@ -225,6 +225,14 @@ int getrlimit64(__rlimit_resource_t resource, rlimit64* limit) noexcept {
                : real_call(SYS_prlimit64, 0, static_cast<int>(resource), 0L, limit);
 }
 
+long __real_sysconf(int name);
+
+// Simulated descriptors have high numbers, which the C client would take for a shortage.
+long __wrap_sysconf(int name) {
+    return Thread::running != nullptr && name == _SC_OPEN_MAX ? 16 * Process::kFirstDescriptor
+                                                              : __real_sysconf(name);
+}
+
 // A socket router would turn off transparent hugepages for the whole simulator.
 int prctl(int option, ...) noexcept {
     std::array<long, 4> word{};

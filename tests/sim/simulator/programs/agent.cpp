@@ -2,15 +2,20 @@
 #include "tests/sim/simulator/programs/agent.h"
 
 #include <algorithm>
+#include <csignal>
+#include <ranges>
 
 #include "tests/sim/clients/inspection.h"
 #include "tests/sim/simulator/calls/descriptors.h"
+#include "tests/sim/simulator/programs/plain_sends.h"
 
 namespace posthaste::sim {
 
 ph_sockets* Agent::open() const {
-    const std::array<const char*, 2> offers{settings_.offer.empty() ? nullptr
-                                                                    : settings_.offer.c_str()};
+    const auto texts =
+        settings_.offer | std::views::split(' ') | std::ranges::to<std::vector<std::string>>();
+    std::vector<const char*> offers(texts.size() + 1);
+    std::ranges::transform(texts, offers.begin(), [](const auto& text) { return text.c_str(); });
     ph_options options{};
     options.id = ph_to(settings_.id.c_str()).id;
     options.name = Process::running().name().c_str();
@@ -34,6 +39,9 @@ int Agent::run() {
     ph_sockets* const sockets = open();
     CHECK(sockets != nullptr);
     ph_core* const core = ph_sockets_core(sockets);
+    if (settings_.has_new_id) {
+        set_new_id(core);
+    }
     File& input = file_of(ph_sockets_fd(sockets));
     Provider provider(core, settings_.handlers);
     while (state_ < PH_REFUSED) {
@@ -47,8 +55,11 @@ int Agent::run() {
         if (is_draining_ && was_busy && provider.is_idle()) {
             due = now();
         }
-        if (is_open_ && state_ < PH_REFUSED) {
+        if (is_open_ && state_ < PH_REFUSED && !closes_at_) {
             due = std::min(due, caller.work(core));
+        }
+        if (closes_at_ > now()) {
+            due = std::min(due, *closes_at_);
         }
         const Time suspended = process.host().suspended_time;
         const std::uint64_t due_us =
@@ -64,7 +75,14 @@ int Agent::run() {
 }
 
 void Agent::shut_down(ph_core* core, const Provider& provider) {
-    if (settings_.handlers.slots == 0) {
+    if (Process::running().pending_signals().front() == SIGUSR1) {
+        if (!closes_at_) {
+            Process::running().say("closing");
+            closes_at_ = now() + 500 * kMillisecond;
+        } else if (now() >= *closes_at_) {
+            caller.close(core, 3 * kSecond);
+        }
+    } else if (settings_.handlers.slots == 0) {
         caller.close(core, 3 * kSecond);
     } else if (!std::exchange(is_draining_, true)) {
         Process::running().say(settings_.hands_over ? "handover" : "state draining");
@@ -72,6 +90,12 @@ void Agent::shut_down(ph_core* core, const Provider& provider) {
         CHECK(drain(core, now_us()) == PH_OK);
     } else if (is_drain_acknowledged_ && provider.is_idle()) {
         caller.close(core, 120 * kSecond);  // its replies outlast any outage
+    }
+}
+
+void Agent::note_end(ph_core* core) {
+    if (caller.is_closing() && has_ended(core) && !std::exchange(has_ended_, true)) {
+        Process::running().say("unread " + std::to_string(ph_core_unread(core)));
     }
 }
 
@@ -84,13 +108,19 @@ bool Agent::take_events(ph_core* core, Provider& provider) {
     for (; outages_ < ph_core_outages(core); ++outages_) {
         Process::running().say("warned");
     }
+    note_end(core);
+    if (closes_at_ && !has_ended_) {
+        return false;
+    }
     for (bool any = false;; any = true) {
         const bool is_undelivered = next_event_is_undelivered(core);
         ph_event event;
         if (!ph_core_event(core, &event)) {
             return any;
         }
-        if (event.kind == PH_MESSAGE) {
+        if (event.kind == PH_MESSAGE && closes_at_) {
+            ph_free(event.message);
+        } else if (event.kind == PH_MESSAGE) {
             provider.take(event.message);
         } else if (event.kind == PH_STATE) {
             take_state(event);

@@ -3,10 +3,15 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
+#include <cstring>
+#include <format>
+#include <span>
 
 #include "routing/base/check.h"
 #include "tests/sim/clients/inspection.h"
 #include "tests/sim/simulator/kernel/process.h"
+#include "tests/sim/simulator/programs/plain_sends.h"
 
 namespace posthaste::sim {
 
@@ -35,13 +40,60 @@ ph_address address_of(const Traffic& traffic, const char* text) {
     return traffic.priority == PH_MESSAGE_NORMAL ? to : ph_with_priority(to, traffic.priority);
 }
 
-// The end of a `call` line. It is empty for the default policy.
+// The end of a `call` line. It is empty if the caller allows no retry.
 std::string retry_policy_of(const Traffic& traffic) {
-    if (traffic.repeat == PH_IF_GONE && traffic.retries == kDefaultRetries) {
+    const unsigned retries = traffic.retries.value_or(traffic.repeat == PH_REPEAT_DEFAULT ? 0 : 2);
+    if (retries == 0 || traffic.repeat == PH_NEVER || traffic.kind.ends_with("send")) {
         return "";
     }
-    return ' ' + std::to_string(traffic.repeat == PH_NEVER ? 0 : traffic.retries) +
-           (traffic.repeat == PH_IF_SILENT ? " if-silent" : "");
+    return ' ' + std::to_string(retries) + (traffic.repeat == PH_IF_SILENT ? " if-silent" : "");
+}
+
+// An item of the outcome `listed`: a space, and the last group of digits of the id.
+std::string item_of(const ph_id& provider) {
+    std::string item = " ";
+    for (const std::uint8_t byte : std::span(provider.bytes).last(6)) {
+        item += std::format("{:02x}", byte);
+    }
+    return item;
+}
+
+std::string outcome_of_providers(std::string_view array) {
+    std::string outcome = "listed";
+    for (; !array.empty(); array.remove_prefix(sizeof(ph_provider))) {
+        ph_provider provider;
+        std::memcpy(&provider, array.data(), sizeof provider);
+        outcome += item_of(provider.id);
+    }
+    return outcome;
+}
+
+std::string outcome_of_gather(ph_core* core, std::uint64_t ticket, const std::string& label) {
+    std::string outcome = "listed";
+    bool is_intact = true;
+    for (ph_gathered each; ph_core_next_gathered(core, ticket, &each); ph_free(each.answer)) {
+        is_intact &= each.error != PH_OK || data_of(*each.answer) == payload_of(label);
+        outcome += item_of(each.provider);
+        outcome += each.error == PH_OK || each.error == PH_FAILED ? "" : "?";
+    }
+    return is_intact ? outcome : "damaged";
+}
+
+std::string outcome_of_failure(ph_error error, bool is_undelivered) {
+    return (is_undelivered || !ph_may_have_arrived(error) ? "undelivered " : "failed ") +
+           std::string(ph_error_text(error));
+}
+
+void record_loss(const ph_event& event, bool is_undelivered) {
+    for (std::string_view rest = data_of(*event.message); !rest.empty();) {
+        std::uint32_t bytes = 0;
+        std::memcpy(&bytes, rest.data(), sizeof bytes);
+        const std::string_view data = rest.substr(sizeof bytes, std::byteswap(bytes));
+        Process::running().say("done " + std::string(data.substr(0, data.find(' '))) + ' ' +
+                               outcome_of_failure(event.error, is_undelivered));
+        rest.remove_prefix(sizeof bytes + data.size());
+    }
+    ph_free(event.message);
 }
 
 }  // namespace
@@ -69,7 +121,7 @@ Time Caller::work(ph_core* core) {
             const std::string& process = Process::running().name();
             const std::string ping = "ping " + process.substr(0, process.find('.'));
             for (const ph_address& to : series.addresses) {
-                ph_core_send(core, &to, ping.data(), ping.size(), PH_ONCE, now_us());
+                ph_core_send(core, &to, ping.data(), ping.size(), PH_UNACKNOWLEDGED, now_us());
             }
             series.due = now() + series.every;
         } else if (series.due <= now()) {
@@ -127,9 +179,8 @@ void Caller::call(ph_core* core, Series& series, std::size_t destination) {
     const ph_address* const to = &series.addresses[destination];
     ph_context context{};
     context.conversation = any_of(series.conversations);
-    context.repeat = series.retries == kDefaultRetries
-                         ? series.repeat
-                         : ph_repeat_up_to(series.repeat, series.retries);
+    context.repeat =
+        series.retries ? ph_repeat_up_to(series.repeat, *series.retries) : series.repeat;
     context.traceparent = series.traceparent.empty() ? nullptr : series.traceparent.c_str();
     const std::string label = process.name() + ':' + kind + ':' + series.to[destination].first +
                               ':' + std::to_string(context.conversation) + ':' +
@@ -147,12 +198,24 @@ void Caller::call(ph_core* core, Series& series, std::size_t destination) {
         series.header_bytes == 0 ? "" : label + std::string(series.header_bytes, 'h');
     const std::array<ph_header, 2> headers{{{kEchoHeader, header.c_str()}}};
     context.headers = header.empty() ? nullptr : headers.data();
+    const std::uint64_t timeout = series.timeout / kMicrosecond;
+    if (kind == "plain-send" || kind == "bare-send") {
+        const ph_flags flags = kind == "bare-send" ? PH_UNACKNOWLEDGED : PH_ONCE;
+        CHECK(send_with_timeout(
+                  core, to, data.data(), data.size(), &context, flags, timeout, now_us()) == PH_OK);
+        process.say("done " + label + " accepted");
+        return;
+    }
     const bool has_parts = kind == "stream" || kind == "paced" || kind == "endless";
     const auto start = kind.ends_with("send") ? send_with_receipt
                        : has_parts            ? ph_core_stream
                                               : ph_core_request_in;
-    const std::uint64_t ticket = start(
-        core, to, data.data(), data.size(), &context, series.timeout / kMicrosecond, now_us());
+    const char* const name = to->capability;
+    const std::uint64_t ticket =
+        kind == "providers" ? ph_core_providers(core, name, timeout, now_us())
+        : kind == "gather"
+            ? ph_core_gather(core, name, data.data(), data.size(), &context, timeout, now_us())
+            : start(core, to, data.data(), data.size(), &context, timeout, now_us());
     CHECK(ticket != 0 &&
           calls_.emplace(ticket, Call{.series = &series, .label = label, .header = header}).second);
     ++series.open;
@@ -179,9 +242,13 @@ void Caller::Call::add(ph_message* message, ph_error error) {
 }
 
 void Caller::take(ph_core* core, const ph_event& event, bool is_undelivered) {
+    if (is_loss(&event)) {
+        record_loss(event, is_undelivered);
+        return;
+    }
     if (event.kind == PH_ANSWER) {
         calls_.at(event.ticket).add(event.message, event.error);
-        end(event.ticket, event.error, is_undelivered);
+        end(core, event.ticket, event.error, is_undelivered);
         return;
     }
     const auto found = calls_.find(event.ticket);
@@ -201,25 +268,28 @@ void Caller::take(ph_core* core, const ph_event& event, bool is_undelivered) {
         const bool is_last = error != PH_OK || part == nullptr;
         call.add(part, error);
         if (is_last) {
-            end(event.ticket, error, false);
+            end(core, event.ticket, error, false);
             return;
         }
     }
 }
 
-void Caller::end(std::uint64_t ticket, ph_error error, bool is_undelivered) {
+void Caller::end(ph_core* core, std::uint64_t ticket, ph_error error, bool is_undelivered) {
     const Call call = std::move(calls_.extract(ticket).mapped());
     --call.series->open;
     std::string outcome;
-    if (error == PH_OK) {
+    if (error == PH_OK && call.series->kind == "providers") {
+        outcome = outcome_of_providers(call.answer);
+    } else if (error == PH_OK && call.series->kind == "gather") {
+        outcome = outcome_of_gather(core, ticket, call.label);
+    } else if (error == PH_OK) {
         const bool is_intact = call.series->kind.ends_with("send") ||
                                (call.answer == payload_of(call.label) && call.echo == call.header);
         outcome = is_intact ? "ok" : "damaged";
     } else if (error == PH_FAILED && call.answer == call.label) {
         outcome = "ok the handler failed";
     } else {
-        outcome = is_undelivered || !ph_may_have_arrived(error) ? "undelivered " : "failed ";
-        outcome += ph_error_text(error);
+        outcome = outcome_of_failure(error, is_undelivered);
     }
     Process::running().say("done " + call.label + ' ' + outcome);
 }

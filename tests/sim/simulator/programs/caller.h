@@ -12,8 +12,6 @@
 
 namespace posthaste::sim {
 
-inline constexpr unsigned kDefaultRetries = 2;
-
 // Calls of one kind. Traffic in tests/sim/sites/agents.py describes the members.
 struct Traffic {
     std::string kind;
@@ -28,8 +26,8 @@ struct Traffic {
     Time delay = 0;
     std::string then;
     ph_strategy strategy = PH_STICKY;
-    ph_repeat repeat = PH_IF_GONE;
-    unsigned retries = kDefaultRetries;
+    ph_repeat repeat = PH_REPEAT_DEFAULT;
+    std::optional<unsigned> retries;
     ph_message_priority priority = PH_MESSAGE_NORMAL;
     bool round_robin = false;
     bool waits = false;
@@ -44,12 +42,14 @@ class Caller {
     void add(Traffic traffic);
     // Makes the calls that are due. Returns when the next ones are.
     [[nodiscard]] Time work(ph_core* core);
-    // PH_ANSWER or PH_PARTS.
+    // PH_ANSWER, PH_PARTS or the loss of plain sends.
     void take(ph_core* core, const ph_event& event, bool is_undelivered);
     // Starts to close the agent, as ph_finish() does. No calls follow.
     void close(ph_core* core, Time timeout);
     // Records the result of a completed flush or close.
     void record_result(ph_core* core);
+
+    [[nodiscard]] bool is_closing() const noexcept { return is_closing_; }
 
   private:
     struct Series : Traffic {
@@ -75,7 +75,7 @@ class Caller {
     void take_turn(ph_core* core, Series& series);
     void call(ph_core* core, Series& series, std::size_t destination);
     void cancel(ph_core* core, std::uint64_t ticket);
-    void end(std::uint64_t ticket, ph_error error, bool is_undelivered);
+    void end(ph_core* core, std::uint64_t ticket, ph_error error, bool is_undelivered);
 
     std::list<Series> series_;
     Time due_ = kNever;                              // the earliest of the series

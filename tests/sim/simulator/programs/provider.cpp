@@ -22,9 +22,13 @@ void Provider::take(ph_message* message) {
     Process& process = Process::running();
     const std::string_view data = data_of(*message);
     const std::string label(data.substr(0, data.find(' ')));
-    process.say(label == "ping"
-                    ? std::string(data)
-                    : "got " + label + (data == payload_of(label) ? " intact" : " damaged"));
+    if (label == "ping") {
+        process.say(std::string(data));
+    } else {
+        const bool is_intact =
+            data == payload_of(label) && ph_is_publication(message) == (kind_of(label) == "all");
+        process.say("got " + label + (is_intact ? " intact" : " damaged"));
+    }
     if (const std::uint64_t missed = ph_missed(message); missed != 0) {
         process.say("gap " + label + ' ' + std::to_string(missed));
     }

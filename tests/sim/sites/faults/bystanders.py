@@ -17,6 +17,7 @@ from ..virtual_site import EXTRA, VirtualSite
 CALLER_HOST = 21
 REQUEST_SECONDS = 0.02  # the mean interval
 CHANGING_MAX = 4
+GATHERED_MAX = 50  # more providers make gather() slow to simulate
 
 
 class Service:
@@ -41,6 +42,15 @@ class Service:
             self.caller.add(Traffic("request", (self._name,), REQUEST_SECONDS, turns=25))
             yield 25 * REQUEST_SECONDS
 
+    def listings(self) -> Iterator[float]:
+        while not self.caller.is_open:
+            yield 0.25
+        while True:
+            self.caller.add(Traffic("providers", (self._name,), 0.1, turns=5))
+            if len(self._providers) <= GATHERED_MAX:
+                self.caller.add(Traffic("gather", (self._name,), turns=1))
+            yield 0.5
+
     def changes(self) -> Iterator[float]:
         """Starts additional providers, and closes them gracefully."""
         changing: list[Running] = []
@@ -60,9 +70,11 @@ class Service:
         ending(self.caller, *self._providers).undo()
 
 
-def change_providers(fewest: int, most: int, site: VirtualSite, agents: VirtualProcesses) -> Fault:
+def change_providers(fewest: int, most: int, lists: bool, site: VirtualSite,
+                     agents: VirtualProcesses) -> Fault:
     service = Service(site, agents, site.lab.dice.randint(fewest, most))
-    tasks = agents.in_background(service.requests(), service.changes())
+    tasks = agents.in_background(service.requests(), service.changes(),
+                                 *[service.listings()] * lists)
     agents.clock.let_pass(1.5)
     return Fault(tasks.undo, service.finish)
 
@@ -85,7 +97,9 @@ def crash_in_loop(site: VirtualSite, agents: VirtualProcesses) -> Fault:
     return Fault()
 
 
-def kinds(_: Scenario) -> Iterator[Kind]:
-    yield Kind("providers start and stop", partial(change_providers, 1, 9), pair_weight=10)
-    yield Kind("hundreds of providers", partial(change_providers, 200, 300), pair_weight=2)
+def kinds(scenario: Scenario) -> Iterator[Kind]:
+    for name, counts, weight in (("providers start and stop", (1, 9), 10),
+                                 ("hundreds of providers", (200, 300), 2)):
+        yield Kind(name, partial(change_providers, *counts, scenario.listings), pair_weight=weight,
+                   is_routine=True)
     yield Kind("an unrelated router crashes in a loop", crash_in_loop, seconds=0.0, pairs=False)

@@ -33,7 +33,7 @@ def start_gate(site: VirtualSite) -> VirtualProcess:
 def restart(site: VirtualSite, agents: VirtualProcesses) -> Fault:
     """Meanwhile, publishers at another router close, and a client without offers reads a stream."""
     gate, dice, topic = start_gate(site), site.lab.dice, agents.new_capability()
-    subscribers = [agents.guest("subscriber", URL, capability=topic) for _ in range(3)]
+    subscribers = [agents.guest("subscriber", URL, **agents.receiving(topic)) for _ in range(3)]
     publishers = [agents.guest("publisher", R2) for _ in range(PUBLISHERS)]
     reader = agents.guest("reader", URL)
     for guest in (*subscribers, *publishers):

@@ -8,7 +8,7 @@ from history.agents import NAT
 from history.faults import BRIEF_SECONDS, Kind
 from lab.site_faults import Fault
 
-from ..agents import VirtualProcesses, ending
+from ..agents import Repeat, VirtualProcesses, ending
 from ..scenario import Scenario
 from ..virtual_site import VirtualSite
 
@@ -16,7 +16,7 @@ from ..virtual_site import VirtualSite
 def forget(site: VirtualSite, agents: VirtualProcesses) -> Fault:
     name = agents.new_capability()
     first, caller = agents.guest("busy", capability=name, host=NAT).opened(), agents.guest("caller")
-    call = caller.call("stuck", name, timeout=60.0)
+    call = caller.call("stuck", name, timeout=60.0, repeat=Repeat.IF_GONE)
     agents.clock.let_pass(site.lab.dice.uniform(0.5, 3.0))
     second = agents.guest("idle", capability=name).opened()
     site.faults.nat_rebinding()

@@ -23,7 +23,7 @@ SETTLING_SECONDS = 5.0  # a router that has just started cannot tell that a topi
 def publish(count: int, site: VirtualSite, agents: VirtualProcesses) -> Fault:
     prefix = agents.new_capability()
     topics = [f"{prefix}/{number}" for number in range(count)]
-    subscribers = [agents.guest("subscriber", capability=topic).opened()
+    subscribers = [agents.guest("subscriber", **agents.receiving(topic)).opened()
                    for topic in site.lab.dice.sample(topics, 3)]
     with site.faults.impair(f"h{HOST}", delay=RTT_SECONDS / 2):
         publisher = agents.guest("publisher", host=HOST).opened()

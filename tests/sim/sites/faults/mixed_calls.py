@@ -17,8 +17,9 @@ def call(site: VirtualSite, agents: VirtualProcesses) -> Fault:
     """A conversation and a feed keep their order across priorities."""
     caller = agents.guest("mixer")
     for strategy, priority in itertools.product(Strategy, Priority):
-        caller.add(Traffic(site.lab.dice.choice(("send", "request", "stream")), (WORK,), 1.0, SIZES,
-                           (0, 1 + strategy), strategy=strategy, priority=priority))
+        kind = site.lab.dice.choice(("send", "plain-send", "request", "stream"))
+        caller.add(Traffic(kind, (WORK,), 1.0, SIZES, (0, 1 + strategy), strategy=strategy,
+                           priority=priority))
     for priority in Priority:
         caller.add(Traffic("all", (WORK,), 1.0, SIZES, burst=2, priority=priority))
     agents.after_recovery.append(caller.kill)

@@ -16,7 +16,7 @@ from ..virtual_site import VirtualSite
 def subscribe(site: VirtualSite, agents: VirtualProcesses) -> Fault:
     router, name = site.lab.dice.choice((R1, R2, R3)), agents.new_capability()
     publisher = agents.guest("publisher", router).opened()
-    subscribers = [agents.guest("subscriber", router, capability=name) for _ in range(3)]
+    subscribers = [agents.guest("subscriber", router, **agents.receiving(name)) for _ in range(3)]
     agents.clock.wait_until(lambda: all(each.is_open for each in subscribers), pause=0.0005)
     call = publisher.call("all", name)
     agents.expect("subscribe", 3.0, lambda: len(call.arrivals) == len(subscribers),

@@ -29,7 +29,7 @@ class Topic:
         self._agents, self._dice = agents, site.lab.dice
         self.name = agents.new_capability()
         self.publishers: list[Running] = []
-        self.subscribers = [agents.guest("subscriber", capability=self.name, host=HOST)
+        self.subscribers = [agents.guest("subscriber", host=HOST, **agents.receiving(self.name))
                             for _ in range(subscribers)]
         for subscriber in self.subscribers:
             subscriber.opened()
@@ -66,7 +66,7 @@ def register_again(site: VirtualSite, agents: VirtualProcesses) -> Fault:
 
 def exit_early(site: VirtualSite, agents: VirtualProcesses) -> Fault:
     topic = Topic(site, agents, 3)
-    agents.guest("subscriber", capability=topic.name, host=OTHER_HOST).opened()
+    agents.guest("subscriber", host=OTHER_HOST, **agents.receiving(topic.name)).opened()
     topic.publish(within=1.5)
     topic.subscribers[0].kill()
     topic.subscribers[1].process.send_signal(signal.SIGTERM)

@@ -10,7 +10,7 @@ from functools import partial
 from history.faults import Kind
 from history.rules_delivery import KNOWN_SECONDS
 from history.ways import Damage
-from lab.site import edge_address
+from lab.site import Changes, edge_address
 from lab.site_faults import Fault
 
 from ..agents import Running, VirtualProcesses
@@ -61,10 +61,10 @@ class Topics:
 
 
 @contextlib.contextmanager
-def visitors(site: VirtualSite, number: int) -> Iterator[None]:
-    site.crowd.add(number, VISITORS)
+def visitors(site: VirtualSite, number: int, count: int = VISITORS) -> Iterator[None]:
+    site.crowd.add(number, count)
     yield
-    site.crowd.remove(number, VISITORS)
+    site.crowd.remove(number, count)
 
 
 def await_ready(site: VirtualSite, agents: VirtualProcesses, seconds: float) -> None:
@@ -92,14 +92,19 @@ def join_slowly(is_replaced: bool, site: VirtualSite, agents: VirtualProcesses) 
     return Fault()
 
 
-def overflow(table: str, site: VirtualSite, agents: VirtualProcesses) -> Fault:
-    """The subscribers come before and after the table of the publishers' router is full."""
+def small_table(table: str, site: VirtualSite, agents: VirtualProcesses) -> Changes:
+    """The setting that leaves a new router SPARE_ENTRIES in one of TABLES."""
     with site.extra_router(leaves=True):  # a new router has no claims of routers that are gone
         await_ready(site, agents, READY_SECONDS)
         show = partial(site.routers[EXTRA].command, "show")
         used = (show("memory")["routes"]["used"] if table == "agents"
                 else show("capabilities")[table])
-    with site.extra_router({TABLES[table]: {f"{table}_max": used + SPARE_ENTRIES}}, joins=False):
+    return {TABLES[table]: {f"{table}_max": used + SPARE_ENTRIES}}
+
+
+def overflow(table: str, site: VirtualSite, agents: VirtualProcesses) -> Fault:
+    """The subscribers come before and after the table of the publishers' router is full."""
+    with site.extra_router(small_table(table, site, agents), joins=False):
         early, rule = Topics(site, agents, 1), Replication(site, agents.record)
         with visitors(site, 1):
             late = Topics(site, agents, *site.lab.dice.choices(site.numbers, k=LATE_TOPICS))

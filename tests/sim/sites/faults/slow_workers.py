@@ -16,6 +16,8 @@ from ..swarm import Swarm
 from ..virtual_site import VirtualSite
 
 HANDOVER_SECONDS = 1.0
+EXPLICIT = (Repeat.NEVER, Repeat.IF_GONE)
+SENDS = ("send", "plain-send", "plain-send")
 BACKLOG, SCALED_REPLICAS = 48, 8
 BACKLOG_SECONDS, RECOVERY_SECONDS = 10.0, 5.0
 
@@ -30,7 +32,7 @@ def deploy(hands_over: bool, scenario: Scenario, site: VirtualSite,
     calls = dice.uniform(0.6, 1.3) * len(old) * slots / duration * TRAFFIC_SECONDS / CALLERS
 
     def traffic(strategy: Strategy, kind: str, share: float, conversations: tuple[int, ...],
-                burst: int = 1, repeat: Repeat = Repeat.IF_GONE) -> Traffic:
+                burst: int = 1, repeat: Repeat = Repeat.DEFAULT) -> Traffic:
         turns = max(round(share * calls / burst), 2)
         return Traffic(kind, (pool.name,), TRAFFIC_SECONDS / turns, SIZES, conversations, burst,
                        turns, TIMEOUT_SECONDS, strategy=strategy, repeat=repeat)
@@ -39,9 +41,10 @@ def deploy(hands_over: bool, scenario: Scenario, site: VirtualSite,
         yield from until_known(*pool.callers, *old)
         for caller in pool.callers:
             of = partial(traffic, dice.choice([*Strategy]))
-            for each in (of("request", 0.2, (0,)), of("request", 0.2, (0,), repeat=Repeat.NEVER),
+            for each in (of("request", 0.2, (0,)),
+                         of("request", 0.2, (0,), repeat=dice.choice(EXPLICIT)),
                          of("request", 0.4, (1, 2), burst=3), of("stream", 0.2, (0, 1, 3)),
-                         of("send", 0.2, (0, 2, 4), burst=2)):
+                         of(dice.choice(SENDS), 0.2, (0, 2, 4), burst=2)):
                 pool.add(caller, each)
         for replica in old:
             yield dice.uniform(0.0, TRAFFIC_SECONDS / len(old) - KNOWN_SECONDS)
@@ -67,7 +70,7 @@ def scale_up(scenario: Scenario, site: VirtualSite, agents: VirtualProcesses) ->
             pool.add(caller, Traffic(
                 dice.choice(("request", "stream")), (pool.name,), sizes=SIZES, turns=1,
                 burst=BACKLOG // CALLERS, timeout=TIMEOUT_SECONDS, strategy=dice.choice(BALANCING),
-                repeat=Repeat.IF_GONE if dice.random() < 0.5 else Repeat.NEVER))
+                repeat=dice.choice((Repeat.DEFAULT, *EXPLICIT))))
         yield dice.uniform(0.1, 2.0)
         while len(pool.replicas) < SCALED_REPLICAS:
             pool.start_replica()
@@ -83,6 +86,7 @@ def scale_up(scenario: Scenario, site: VirtualSite, agents: VirtualProcesses) ->
 
 
 def kinds(scenario: Scenario) -> Iterator[Kind]:
-    yield Kind("rolling deploy", partial(deploy, False, scenario), pair_weight=4)
-    yield Kind("rolling deploy with handover", partial(deploy, True, scenario), pair_weight=8)
-    yield Kind("scale-up with a backlog", partial(scale_up, scenario), pair_weight=4)
+    kind = partial(Kind, is_routine=True)
+    yield kind("rolling deploy", partial(deploy, False, scenario), pair_weight=4)
+    yield kind("rolling deploy with handover", partial(deploy, True, scenario), pair_weight=8)
+    yield kind("scale-up with a backlog", partial(scale_up, scenario), pair_weight=4)

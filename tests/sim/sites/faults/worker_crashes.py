@@ -8,14 +8,15 @@ from functools import partial
 from history.faults import Kind
 from lab.site_faults import Fault
 
-from ..agents import Traffic, VirtualProcesses
+from ..agents import Repeat, Traffic, VirtualProcesses
 from ..pool import CALLERS, SIZES, TRAFFIC_SECONDS, Pool, until_known
 from ..scenario import DISTANT_HOST, Scenario
 from ..swarm import Swarm
 from ..virtual_site import VirtualSite
 
 TIMEOUT_SECONDS = 45.0  # enough for a single replica to serve all requests
-SERIES = (("request", (0,)), ("request", (1, 2)), ("stream", (0, 3)))  # with their conversations
+# With their conversations.
+SERIES = (("request", (0,)), ("request", (1, 2)), ("stream", (0, 3)), ("plain-send", (0, 1)))
 
 
 def crash(scenario: Scenario, site: VirtualSite, agents: VirtualProcesses) -> Fault:
@@ -29,9 +30,11 @@ def crash(scenario: Scenario, site: VirtualSite, agents: VirtualProcesses) -> Fa
     def script() -> Iterator[float]:
         yield from until_known(*pool.callers, *pool.replicas)
         for caller in pool.callers:
+            repeat = dice.choice((Repeat.DEFAULT, Repeat.IF_GONE))
             for kind, conversations in SERIES:
                 pool.add(caller, Traffic(kind, (pool.name,), TRAFFIC_SECONDS / turns, SIZES,
-                                         conversations, turns=turns, timeout=TIMEOUT_SECONDS))
+                                         conversations, turns=turns, timeout=TIMEOUT_SECONDS,
+                                         repeat=repeat))
         for replica in doomed:
             yield dice.uniform(0.5, TRAFFIC_SECONDS / len(doomed))
             replica.kill()
