@@ -16,7 +16,7 @@ methods:
             200 kB in flight for 15 s.
   senders   The agents of one process send at the same time, with a timeout of 30 s.
   killed    The provider has had the request for 2 s. Measured with a single provider, and
-            with a second one available.
+            with a second one available and repeat="if-gone".
   idle      The CPU time of the process over 10 s.
   idle-costs
             The same, with resident memory, descriptors and threads, while a process with the

@@ -28,6 +28,8 @@ Each variant changes one thing, and is compared with the same traffic without it
                memory, which fills for 5 s first
   batches      each reply becomes a batch for one provider, as the client libraries send it
   json         requests and replies carry JSON of 200 to 1,400 bytes, which the generator writes
+  default      what tenants get by default: tags, and 16 tenants that accept only themselves; also
+               as default_json, and each with _cold
   secured      json with tags, access rules and rate limits for 256 tenants, and a policy of one
                rule; also compared with l3fwd
   no_source_check  header-only messages to ids with `source_check = off`; also compared with l3fwd

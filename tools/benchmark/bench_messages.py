@@ -61,6 +61,8 @@ which npm installs. They warm up until Node.js has compiled both.
 
 With --earlier, the clients of an earlier release take the place of NATS, through the same router.
 Each goal for a ratio is then 1. The row idle and those with TLS have only the present clients.
+Plain send() is compared with the earlier release's acknowledged messages: post(), or
+PH_ACKNOWLEDGE in C.
 --own-router compares whole releases: the earlier clients use their own router, which is compiled
 once. That includes the row idle, and those with TLS if the CHECKOUT has a gate in build-release.
 
@@ -141,6 +143,8 @@ def parse() -> argparse.Namespace:
     add = parser.add_argument
     add("--only", type=names_of("row", NAMES), action="extend", metavar="ROW,...",
         help=f"run only these rows: {', '.join(NAMES)}")
+    add("--libraries", dest="only", action="store_const", const=[*rows.LIBRARIES],
+        help="run only plain send() and requests of three sizes, in C, Python and Node.js")
     add("--beside", type=names_of("system", rivals.NAMES), action="extend", metavar="SYSTEM,...",
         help=f"systems to compare with: {', '.join(rivals.NAMES)} (all installed)")
     add("--nats-server", metavar="PROGRAM", help="NATS server binary (nats-server in PATH)")
@@ -164,7 +168,7 @@ def parse() -> argparse.Namespace:
     add("--verbose", action="store_true", help="print each run and its CPU times to stderr")
     add("--router", type=pathlib.Path, metavar="PROGRAM", help="alternative posthaste binary")
     add("--library", type=pathlib.Path, metavar="FOLDER",
-        help="directory with an alternative libposthaste.so.1")
+        help="directory with an alternative libposthaste.so")
     add("--load", type=pathlib.Path, metavar="PROGRAM", help="alternative message-load binary")
     options = parser.parse_args()
     if options.beside and (options.alone or options.earlier):
@@ -176,7 +180,7 @@ def parse() -> argparse.Namespace:
     options.library = (options.library or options.build / "tools/client/c").resolve()
     options.load = (options.load or options.build / "tools/benchmark/messages/message-load"
                     ).resolve()
-    for path in (options.router, options.library / "libposthaste.so.1", options.load):
+    for path in (options.router, options.library / "libposthaste.so", options.load):
         if not path.is_file():
             parser.error(f"{path} is missing; tools/bench messages builds it")
     return options
@@ -241,9 +245,12 @@ def measure_row(options: argparse.Namespace, row: rows.Row, routers: dict[int, s
                 earlier: dict[int, tuple[Libraries, servers.Server]],
                 namespaces: dict[str, Namespace]) -> Tables:
     """others: the clients' program and the server of each other system."""
+    present = Libraries(ROOT / "tools/client", options.library)
+
     def turn(who: str, load: pathlib.Path, server: servers.Server, words: tuple[str, ...] = (),
-             libraries: Libraries = Libraries(ROOT / "tools/client", options.library)) -> Turn:
-        done = Runner(load, libraries, 1000 * options.patience, server, words, namespaces).turn(row)
+             libraries: Libraries = present) -> Turn:
+        runner = Runner(load, libraries, 1000 * options.patience, server, words, namespaces)
+        done = runner.turn(row if libraries is present else row.for_earlier())
         if options.verbose:
             print(f"{row.name}, {who}: {done.text()}", file=sys.stderr)
         return done
@@ -276,7 +283,7 @@ def measure_row(options: argparse.Namespace, row: rows.Row, routers: dict[int, s
 
 def chosen_rows(options: argparse.Namespace) -> Iterator[rows.Row]:
     for usual in rows.ROWS:
-        if options.only and usual.name not in options.only or usual.node and options.earlier:
+        if options.only and usual.name not in options.only:
             continue
         if usual.veth and not options.only and (why := why_no_namespaces()):
             say(f"{usual.name} is skipped: {why}")

@@ -14,7 +14,7 @@ growth of the provider. The seed fixes the calls, but not their timing.
 greedy workloads:
   requests      2,000 at a time, of up to 1 MiB
   acknowledged  the same with acknowledged messages, half of them in one conversation
-  plain         up to 100,000 messages/s without acknowledgement
+  bare          up to 100,000 messages/s without acknowledgement
   trickle       16 requests of up to 10 MiB, through a port that limits each id to 200 kB/s
   streams       400 streams that it does not read
   headers       2,000 empty messages at a time, each with 16 kB of headers

@@ -3,7 +3,7 @@
 the earlier release has too. client_agents.cpp is the same with the C library.
 
     (asyncio|blocking) (echo|empty|hold|work) ROUTER CAPABILITY
-    (asyncio|blocking) ask ROUTER CAPABILITY AGENTS
+    (asyncio|blocking) (ask|retry) ROUTER CAPABILITY AGENTS
 
 Each prints "ready" when it is registered. A provider answers with the request's data, or with none,
 or prints "holding" and never answers. `work` is for `tools/bench shares`. It takes 0.2 ms for a
@@ -13,7 +13,8 @@ for each round:
     REQUESTS AT_ONCE BYTES SECONDS TIMEOUT
 
 AT_ONCE tasks or threads share the requests and the agents, and begin none after SECONDS. The caller
-then prints a line of JSON: the fields of programs.Result."""
+then prints a line of JSON: the fields of programs.Result. With `retry`, a request is retried if
+its provider is gone."""
 from __future__ import annotations
 
 import asyncio
@@ -25,6 +26,7 @@ import sys
 import threading
 import time
 from collections.abc import Iterator
+from typing import Any
 
 import posthaste
 import posthaste.blocking
@@ -37,12 +39,14 @@ def say(line: str) -> None:
 
 
 class Round:
-    def __init__(self, line: str) -> None:
+    def __init__(self, line: str, mode: str) -> None:
         requests, at_once, size, seconds, timeout = line.split()
         self.at_once = int(at_once)
         self.each = int(requests) // self.at_once
         self.data = b"x" * int(size)
-        self.timeout = float(timeout)
+        self.options: dict[str, Any] = {"timeout": float(timeout)}
+        if mode == "retry":
+            self.options["repeat"] = "if-gone"
         self.times: list[float] = []
         self.errors: list[str] = []
         self.start = time.perf_counter()
@@ -58,7 +62,7 @@ class Round:
     async def ask(self, agent: posthaste.Agent, capability: str) -> None:
         for start in self.starts():
             try:
-                await agent.request(capability, self.data, timeout=self.timeout)
+                await agent.request(capability, self.data, **self.options)
                 self.times.append(time.perf_counter() - start)
             except posthaste.PosthasteError as error:
                 self.errors.append(type(error).__name__)
@@ -66,7 +70,7 @@ class Round:
     def ask_blocking(self, agent: posthaste.blocking.Agent, capability: str) -> None:
         for start in self.starts():
             try:
-                agent.request(capability, self.data, timeout=self.timeout)
+                agent.request(capability, self.data, **self.options)
                 self.times.append(time.perf_counter() - start)
             except posthaste.PosthasteError as error:
                 self.errors.append(type(error).__name__)
@@ -78,23 +82,23 @@ class Round:
                         "median": statistics.median(self.times or [0.0])}))
 
 
-async def ask(router: str, capability: str, count: int) -> None:
+async def ask(mode: str, router: str, capability: str, count: int) -> None:
     async with contextlib.AsyncExitStack() as stack:
         agents = [await stack.enter_async_context(posthaste.Agent(router)) for _ in range(count)]
         say("ready")
         while line := await asyncio.to_thread(sys.stdin.readline):
-            this = Round(line)
+            this = Round(line, mode)
             await asyncio.gather(*(this.ask(agents[n % count], capability)
                                    for n in range(this.at_once)))
             this.report()
 
 
-def ask_blocking(router: str, capability: str, count: int) -> None:
+def ask_blocking(mode: str, router: str, capability: str, count: int) -> None:
     with contextlib.ExitStack() as stack:
         agents = [stack.enter_context(posthaste.blocking.Agent(router)) for _ in range(count)]
         say("ready")
         while line := sys.stdin.readline():
-            this = Round(line)
+            this = Round(line, mode)
             others = [threading.Thread(target=this.ask_blocking,
                                        args=(agents[n % count], capability))
                       for n in range(1, this.at_once)]
@@ -151,12 +155,12 @@ def serve(blocking: bool, mode: str, router: str, capability: str) -> None:
 def main(client: str, mode: str, router: str, capability: str, agents: str = "1") -> None:
     _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
-    if mode != "ask":
+    if mode not in ("ask", "retry"):
         serve(client == "blocking", mode, router, capability)
     elif client == "blocking":
-        ask_blocking(router, capability, int(agents))
+        ask_blocking(mode, router, capability, int(agents))
     else:
-        asyncio.run(ask(router, capability, int(agents)))
+        asyncio.run(ask(mode, router, capability, int(agents)))
 
 
 if __name__ == "__main__":

@@ -26,7 +26,7 @@ constexpr std::chrono::microseconds kWorkTime{200};
 constexpr int kUsageError = 2;
 constexpr std::string_view kUsage =
     "Usage: client-agents (echo|empty|hold|work) ROUTER CAPABILITY\n"
-    "       client-agents ask ROUTER CAPABILITY AGENTS\n";
+    "       client-agents (ask|retry) ROUTER CAPABILITY AGENTS\n";
 
 struct Round {
     std::size_t requests = 0;
@@ -34,6 +34,7 @@ struct Round {
     std::size_t bytes = 0;
     double seconds = 0;
     double timeout = 0;
+    ph_context context{};
 };
 
 // What one thread of a round has seen.
@@ -110,7 +111,8 @@ Tally ask_in_turn(ph_agent* agent, const ph_address& to, const std::string& data
             break;
         }
         ph_message* answer = nullptr;
-        const ph_error error = ph_request(agent, to, data.data(), data.size(), timeout_ms, &answer);
+        const ph_error error =
+            ph_request_in(agent, to, data.data(), data.size(), &round.context, timeout_ms, &answer);
         if (error == PH_OK) {
             tally.times.push_back(Seconds(Clock::now() - start).count());
             ph_free(answer);
@@ -158,11 +160,14 @@ void play(const std::vector<ph_agent*>& agents, const ph_address& to, const Roun
     report(tallies, Clock::now() - start);
 }
 
-int ask(const char* router, const char* capability, std::size_t count) {
+int ask(const char* router, const char* capability, std::size_t count, bool retries) {
     std::vector<ph_agent*> agents(count);
     std::ranges::generate(agents, [&] { return open_agent(router, nullptr); });
     say("ready");
     Round round;
+    if (retries) {  // PH_IF_GONE would have another value in the library of 1.5.0
+        round.context.repeat = ph_repeat_up_to(ph_repeat{}, 2);
+    }
     while (std::cin >> round.requests >> round.at_once >> round.bytes >> round.seconds >>
            round.timeout) {
         play(agents, ph_to(capability), round);
@@ -178,9 +183,9 @@ int main(int count, char** words) {
     if (count == 4 && (mode == "echo" || mode == "empty" || mode == "hold" || mode == "work")) {
         return serve(mode, words[2], words[3]);
     }
-    if (count == 5 && mode == "ask") {
+    if (count == 5 && (mode == "ask" || mode == "retry")) {
         if (const std::size_t agents = std::strtoul(words[4], nullptr, 10); agents > 0) {
-            return ask(words[2], words[3], agents);
+            return ask(words[2], words[3], agents, mode == "retry");
         }
     }
     std::fwrite(kUsage.data(), 1, kUsage.size(), stderr);

@@ -31,7 +31,8 @@ def kill_provider(network: Network, plan: Plan, client: str, another: bool) -> F
     case = f"{client}, {'with another provider' if another else 'the only provider'}"
     with contextlib.ExitStack() as stack:
         first = stack.enter_context(network.provider(client, "hold"))
-        caller = stack.enter_context(network.caller(client, first))
+        caller = stack.enter_context(
+            network.caller(client, first, mode="retry" if another else "ask"))
         caller.begin(1, 100, timeout=plan.killed_timeout)
         first.line(plan.killed_timeout)
         kill_at = time.monotonic() + plan.hold_seconds

@@ -63,9 +63,9 @@ class Network:
         return made
 
     def caller(self, client: str, provider: Provider | None, *, behind: EmulatedPath | None = None,
-               agents: int = 1, libraries: Libraries | None = None) -> Program:
+               agents: int = 1, libraries: Libraries | None = None, mode: str = "ask") -> Program:
         return Program(self.lab, behind.host if behind else self.near, libraries or self.libraries,
-                       client, "ask", ROUTER_FOR_CALLERS,
+                       client, mode, ROUTER_FOR_CALLERS,
                        provider.capability if provider else "bench/none", agents)
 
     def agent_ids(self) -> set[str]:

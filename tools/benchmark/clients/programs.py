@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import json
 import os
 import pathlib
@@ -28,23 +29,37 @@ FOREVER = 1e6
 AnyProgram = TypeVar("AnyProgram", bound="Program")
 
 
+@functools.cache
+def built_package(script: pathlib.Path) -> pathlib.Path:
+    return pathlib.Path(subprocess.check_output([sys.executable, script], text=True).strip())
+
+
 class Libraries(NamedTuple):
     """The folders of the Python package and of libposthaste.so."""
     python: pathlib.Path
     c: pathlib.Path
+    release: str = ""  # if they come from the history, and not from a checkout
 
     @classmethod
     def of(cls, checkout: pathlib.Path, build: pathlib.Path | None = None) -> Libraries:
         build = build or checkout / "build-release"
         found = cls((checkout / "tools/client").resolve(), (build / "tools/client/c").resolve())
-        for path in (found.python / "posthaste", found.c / "libposthaste.so.1"):
+        for path in (found.python / "posthaste", found.c / "libposthaste.so"):
             if not path.exists():  # the programs would take another one without a word
                 raise FileNotFoundError(f"{path} is missing")
         return found
 
+    def javascript(self) -> pathlib.Path:
+        """Builds the package for JavaScript, and returns its folder."""
+        return (earlier_release.javascript_of(self.release) if self.release else
+                built_package(self.python / "javascript/build.py"))
+
     def environment(self) -> dict[str, str]:
+        """The search path alone would skip a library of another ABI version, so it is preloaded.
+        The C programs use only functions and constants that both releases have."""
         return {"PYTHONPATH": str(self.python), "LD_LIBRARY_PATH": str(self.c),
-                "POSTHASTE_LIBRARY": str(self.c / "libposthaste.so.1")}
+                "LD_PRELOAD": f"{os.environ.get('LD_PRELOAD', '')} libposthaste.so",
+                "POSTHASTE_LIBRARY": str(self.c / "libposthaste.so")}
 
 
 @contextlib.contextmanager
@@ -54,7 +69,7 @@ def earlier_libraries(name: str) -> Iterator[Libraries]:
         yield Libraries.of(pathlib.Path(name))
         return
     with tempfile.TemporaryDirectory(prefix="posthaste-clients-") as folder:
-        yield Libraries.of(earlier_release.clients_of(pathlib.Path(folder)))
+        yield Libraries.of(earlier_release.clients_of(pathlib.Path(folder)))._replace(release=name)
 
 
 class Result(NamedTuple):

@@ -2,6 +2,7 @@
 #include "tools/benchmark/forward/forward_plan.h"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -145,7 +146,7 @@ void add_anycast(ForwardPlan& plan) {
 // The chosen variants, and those that they are compared with.
 void add_variants(ForwardPlan& plan) {
     std::set<std::string_view> wanted(plan.options.variants.begin(), plan.options.variants.end());
-    for (const Variant& variant : all_variants()) {
+    for (const Variant& variant : all_variants() | std::views::reverse) {  // baselines come first
         if (wanted.contains(variant.name)) {
             wanted.insert(variant.baseline);
         }

@@ -5,8 +5,10 @@ message-load:
 
     (posthaste|nats) (ask|answer|send|receive) host=ADDRESS port=PORT name=NAME bytes=BYTES
         [count=MESSAGES | send_ms=TIME] [in_flight=REQUESTS] [patience_ms=TIME] [nats_py=FOLDER]
+        [acknowledged=1 | bare=1]
 
-Streams are not acknowledged, as in core NATS."""
+A stream of Posthaste uses plain send(), or post() if `acknowledged`, or bare datagrams if `bare`.
+NATS ignores both words, and acknowledges nothing."""
 from __future__ import annotations
 
 import asyncio
@@ -144,10 +146,13 @@ async def agent(keys: Keys, serves: bool, take: Take | None) -> AsyncIterator[Cl
         made.serve(name, lambda message: sink(message.data))
     elif serves:
         made.serve(name, lambda message: message.data)
+    send: Callable[[bytes], Awaitable[object]] = functools.partial(made.send, name)
+    if "acknowledged" in keys:
+        send = functools.partial(made.post, name)
+    elif "bare" in keys:
+        send = functools.partial(made.send, name, acknowledge=False)
     async with made:
-        yield Client(functools.partial(made.request, name),
-                     functools.partial(made.send, name, acknowledge=False),
-                     functools.partial(asyncio.sleep, 0))
+        yield Client(functools.partial(made.request, name), send, made.flush)
 
 
 def processor_us() -> int:

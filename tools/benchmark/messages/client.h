@@ -41,6 +41,7 @@ struct Settings {
     std::size_t work_ms = 0;  // median service time of a request
     std::size_t stop_at = 0;
     std::size_t patience_ms = 2'000;
+    bool acknowledged = false;  // Posthaste: PH_ACKNOWLEDGE instead of the default
     // For libnats.
     bool synchronous = false;
     bool buffered_requests = false;

@@ -52,6 +52,7 @@ began_ns. `idle` is like `answer`, but its clients share an event loop, and get 
                       the service time. NATS needs the JetStream work queue of servers.py
   stop_at=            `receive`, or `ask` with rate=, stops by SIGSTOP at this message number
   patience_ms=        a client waits so long for the next missing message (2000)
+  acknowledged=1      Posthaste: `send` passes PH_ACKNOWLEDGE instead of the default, PH_ONCE
   synchronous=1       libnats: synchronous subscriptions
   buffered_requests=1 libnats: `ask` without SendAsap
   buffered_replies=1  libnats: `answer` without SendAsap
@@ -266,6 +267,7 @@ bool set(Settings& settings, std::string_view word) {
         return settings.to != To::capability || value == "capability";
     }
     const std::pair<std::string_view, bool*> switches[] = {
+        {"acknowledged", &settings.acknowledged},
         {"synchronous", &settings.synchronous},
         {"buffered_requests", &settings.buffered_requests},
         {"buffered_replies", &settings.buffered_replies}};

@@ -33,6 +33,7 @@ class Row(NamedTuple):
     warm_ms: int = 0  # it sends so much longer, before the measurement begins
     send_ms: int = 400
     rate: int = 0  # messages a second; 0: as fast as possible
+    delivery: str = ""  # of a stream: "acknowledged" or "bare" instead of plain send()
     python: bool = False
     node: bool = False  # its clients are node_requests.mjs
     in_flight: int = 1  # requests of one client
@@ -69,6 +70,12 @@ class Row(NamedTuple):
         """Lines with a bound keep it."""
         return self._replace(lines=tuple(line if line.bound else line._replace(goal=goal)
                                          for line in self.lines))
+
+    def for_earlier(self) -> Row:
+        """In 1.5.0, plain send() may lose messages, so acknowledged ones are the equivalent."""
+        if self.requests or self.to == "all" or self.delivery:
+            return self
+        return self._replace(delivery="acknowledged")
 
     def applies_to(self, system: str) -> bool:
         if self.tls or self.veth or self.work_ms or self.names > 1:
@@ -194,14 +201,23 @@ ROWS = (
     Row("asyncio-32", (Line("Python, {in_flight} requests in flight", "per_second", 2),), True,
         python=True, in_flight=32),
     Row("asyncio-stream", (Line("Python, unacknowledged stream, {size} bytes", "per_second", 1.3),),
-        False, python=True),
+        False, delivery="bare", python=True),
+    Row("asyncio-send", (Line(f"Python, {STREAM}", "per_second"),), False, python=True),
+    Row("asyncio-64k", (Line("Python, 64 KiB each way", "median_us"),), True, size=64 * KIB,
+        python=True),
     Row("asyncio-1m", (Line("Python, 1 MiB each way", "median_us", 2),), True, size=KIB * KIB,
         python=True),
     Row("node", (Line("Node.js, request and reply", "median_us", 1.5),), True, warm_ms=3_000,
         node=True),
+    Row("node-send", (Line(f"Node.js, {STREAM}", "per_second"),), False, send_ms=1_500, node=True),
+    Row("node-64k", (Line("Node.js, 64 KiB each way", "median_us"),), True, size=64 * KIB,
+        warm_ms=1_000, node=True),
     Row("node-1m", (Line("Node.js, 1 MiB each way", "median_us"),), True, size=KIB * KIB,
         warm_ms=1_000, node=True),
 )
+# Plain send(), and requests of three sizes, in each language.
+LIBRARIES = ("request", "agent", "capability", "64k", "1m", "asyncio", "asyncio-send",
+             "asyncio-64k", "asyncio-1m", "node", "node-send", "node-64k", "node-1m")
 
 
 def quick(row: Row) -> Row:

@@ -111,7 +111,7 @@ class Runner(NamedTuple):
     @contextlib.contextmanager
     def clients(self, row: Row, role: str, **keys: object) -> Iterator[Clients]:
         server, sends = self.server, role in ("ask", "send")
-        program = (node_clients() if row.node else
+        program = (node_clients(self.libraries.javascript()) if row.node else
                    [sys.executable, "-B", str(TOOLS / "benchmark/messages/asyncio_requests.py")]
                    if row.python else [str(self.load)])
         keys |= {"host": server.host, "to": row.to, "bytes": row.size,
@@ -120,6 +120,8 @@ class Runner(NamedTuple):
                  "receivers": row.receivers, "rate": row.rate, "in_flight": row.in_flight,
                  "count": row.messages, "warm_ms": row.warm_ms, "send_ms": row.send_ms,
                  "patience_ms": max(self.patience_ms, REQUEST_TIMEOUT_MS if row.kills else 0)}
+        if row.delivery:
+            keys[row.delivery] = 1
         if row.work_ms:
             keys["work_ms"] = row.work_ms
         if row.names > 1:

@@ -15,6 +15,8 @@ RIVALS = {
 
 # By their variants: the title, and the traffic.
 SECURITY_FEATURES = {
+    "default": ("The default: tags and closed tenants", "100 bytes"),
+    "default_json": ("The default: tags and closed tenants", "JSON"),
     "json_tags": ("Tags", "JSON"),
     "access": ("Access rules that accept both directions", "100 bytes"),
     "ways_back": ("One-way access rules, with reply permissions", "100 bytes"),

@@ -51,9 +51,11 @@ WORKLOADS = {
     "asyncio": "Python, back to back",
     "asyncio-32": "Python, {row.in_flight} requests in flight",
     "asyncio-stream": "Python, one-way without ACKs, {size}",
-    "asyncio-1m": "Python, {size} each way",
+    "asyncio-send": "Python, one-way, {size}",
+    **dict.fromkeys(("asyncio-64k", "asyncio-1m"), "Python, {size} each way"),
     "node": "Node.js, back to back",
-    "node-1m": "Node.js, {size} each way",
+    "node-send": "Node.js, one-way, {size}",
+    **dict.fromkeys(("node-64k", "node-1m"), "Node.js, {size} each way"),
 }
 SUFFIXES = {"p99_us": ", p99", "longest_us": ", maximum latency",
             "processor_us": ", total CPU time per request",

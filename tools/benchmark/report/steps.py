@@ -27,7 +27,7 @@ from benchmark.report.summary import FEW_AGENTS
 SCRIPTS = pathlib.Path(__file__).resolve().parents[1]
 ROUTER = "controlplane/posthaste"
 PROGRAMS = {"forward": ("tools/benchmark/posthaste-bench", ROUTER),
-            "messages": (ROUTER, "tools/gate/posthaste-gate", "tools/client/c/libposthaste.so.1",
+            "messages": (ROUTER, "tools/gate/posthaste-gate", "tools/client/c/libposthaste.so.2",
                          "tools/benchmark/messages/message-load")}
 ROWS_PER_STEP = 6  # they share a router, which takes long to start
 ROUNDS_MIN = 50  # slices of each forwarding row

@@ -32,7 +32,7 @@ LONG_TIMEOUT = 3600.0
 HEADERS = ({"long": "x" * 16_000},
            {a + b: a + b for a, b in itertools.product(string.ascii_letters, repeat=2)})
 # How many tasks of the greedy caller do each thing. With "ids" they use many agents instead of one.
-TASKS = {"requests": 2_000, "acknowledged": 2_000, "plain": 10, "trickle": 16, "streams": 400,
+TASKS = {"requests": 2_000, "acknowledged": 2_000, "bare": 10, "trickle": 16, "streams": 400,
          "headers": 2_000}
 KINDS = (*TASKS, "ids")
 
@@ -117,10 +117,10 @@ class Greedy:
         await self.agent.send(self.to, self.data(), acknowledge=True, timeout=LONG_TIMEOUT,
                               conversation=self.chance.choice((None, "ordered")))
 
-    async def plain(self) -> None:
+    async def bare(self) -> None:
         data = self.zeros(self.chance.choice((0, 100, 1_200)))
         for _ in range(200):
-            await self.agent.send(self.to, data)
+            await self.agent.send(self.to, data, acknowledge=False)
 
     async def trickle(self) -> None:
         await self.agent.request(CAPABILITY, self.zeros(self.chance.choice((4, 8, 10)) * MIB),
