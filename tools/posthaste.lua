@@ -43,10 +43,11 @@ local tlv_types = {
     [49] = "router-condition", [50] = "heartbeat-ms", [51] = "retry-ms", [52] = "age-ms",
     [53] = "departure", [54] = "former-providers", [55] = "outages",
     [56] = "stats-token", [57] = "offer-stats", [58] = "drained", [59] = "abandoned-requests",
-    [60] = "lead", [61] = "signal",
+    [60] = "lead", [61] = "signal", [62] = "incomplete", [63] = "call-age-ms",
     [64] = "piece", [65] = "pacing", [66] = "status", [67] = "progress", [68] = "void",
     [69] = "subscribers-after", [70] = "subscriber", [71] = "announced-offers",
-    [75] = "left out", [255] = "removed",
+    [75] = "left out", [76] = "subscription", [77] = "rejection", [78] = "for process",
+    [255] = "removed",
 }
 local signals = {
     [1] = "find-slot", [2] = "recall", [3] = "recall-done",
