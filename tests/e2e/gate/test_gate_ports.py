@@ -51,6 +51,7 @@ def connect(host: GateHost, gate: Gate) -> WebSocket:
 
 def connect_at(host: GateHost, gate: Gate, udp_port: int) -> WebSocket:
     """The connection's first UDP socket has this port."""
+    gate.await_line(" answers")  # or the gate's health check could open its socket at that port
     limit_ports(gate.space, udp_port, udp_port)
     web = connect(host, gate)
     limit_ports(gate.space)
