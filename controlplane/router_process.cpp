@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <deque>
 #include <memory>
 #include <string>
 #include <thread>
@@ -11,6 +12,7 @@
 #include <vector>
 
 #include "controlplane/cluster/cluster_module.h"
+#include "controlplane/config/port_devices.h"
 #include "controlplane/handover/handover_module.h"
 #include "controlplane/handover/predecessor.h"
 #include "controlplane/identity/identity_module.h"
@@ -23,6 +25,7 @@
 #include "controlplane/routes/lookup_module.h"
 #include "controlplane/routes/routes_module.h"
 #include "controlplane/start_check.h"
+#include "dataplane/ports/tap_hold.h"
 
 namespace posthaste::controlplane {
 
@@ -77,6 +80,8 @@ class RouterProcess {
     BuiltPolicies policies_;
     HelperCpus helper_cpus_;
     std::optional<routing::IpAddress> new_address_;
+    bool has_failed_successor_ = false;  // until this process serves again
+    std::deque<dataplane::TapHold> taps_;
     ServiceNotifier service_;
     Predecessor predecessor_;  // ends after all that follows
     std::unique_ptr<Instance> instance_;
@@ -105,6 +110,11 @@ int RouterProcess::run() {
         return kExitStart;
     }
     policies_ = std::move(*policies);
+    for (const PortConfig& port : config_.ports) {
+        for (const std::string& device : devices_of(port)) {
+            taps_.emplace_back(dataplane::DeviceString(device));
+        }
+    }
     const std::vector<unsigned> available = available_cpus();  // EAL narrows them
     auto eal = Eal::start(config_);
     if (!eal.has_value()) {
@@ -215,6 +225,9 @@ bool RouterProcess::serve(int& code) {
     code = loop_->run([this] {
         predecessor_.ready();
         service_.pause_watchdog(false);
+        if (std::exchange(has_failed_successor_, false)) {
+            log_notice("this process is serving again");
+        }
     });
     const bool drained = loop_->drains();
     loop_.reset();
@@ -237,12 +250,12 @@ bool RouterProcess::serve(int& code) {
         module<StoreModule>().take_back();
         return false;
     }
-    log_warning(
-        "the replacement has failed: the new process has exited; this process is serving again");
+    log_warning("the replacement has failed: the new process has exited; reopening the ports");
+    has_failed_successor_ = true;
     return true;
 }
 
-// A process cannot open a card twice, so then the service manager must start it again.
+// If the ports cannot be opened again, the service manager must start a new process.
 bool RouterProcess::follow_address(int& code) const {
     const bool goes_on = check_replaceable(config_).has_value();
     log_warning("[cluster] address has changed from " + config_.cluster.address->to_text() +

@@ -78,6 +78,7 @@ bool BondKeeper::log_changes() {
         const std::string text = "port " + port_ + ": " + member_text(member);
         if (is_usable(state)) {
             log_notice(text);
+            restarted_.erase(i);
         } else if (is_usable(before)) {
             log_warning(text);
         }
@@ -111,7 +112,8 @@ void BondKeeper::submit(const MemberStep& step) {
                     LogLevel::warning, member, member + " stays out of the bond: " + done.error());
             } else if (step.kind == MemberStep::Kind::reset) {
                 log_notice(member + " was reset");
-            } else if (step.kind == MemberStep::Kind::restart) {
+            } else if (step.kind == MemberStep::Kind::restart &&
+                       restarted_.insert(step.member).second) {
                 log_notice(member + " was restarted");
             }
         };

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -51,6 +52,8 @@ class BondKeeper {
     std::string port_;
     std::unique_ptr<dataplane::Bond> bond_;
     std::vector<dataplane::MemberState> logged_;  // by member
+    std::set<std::size_t>
+        restarted_;  // since they were last usable; further restarts are not logged
     std::uint64_t next_refresh_ms_ = 0;
     std::optional<std::uint64_t> grace_;  // after this period no lcore uses a member that has left
     Builder steps_{1};                    // last: its thread ends before the bond

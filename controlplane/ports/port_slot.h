@@ -31,6 +31,7 @@ struct PortSlot {
     bool up = false;                               // as in the ForwardingState, or in the next one
     std::uint16_t mtu = 0;                         // the same
     std::optional<std::uint64_t> pause_token;      // after this grace period no lcore uses the port
+    bool was_restarted = false;                    // since the port was last up
     PortConfig applied;                            // the settings that device and observers have
     ChecksumAlarm checksums;
     std::vector<TxAlarm> tx_alarms;  // by worker

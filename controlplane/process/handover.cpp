@@ -15,7 +15,9 @@
 
 #include "controlplane/command/protocol.h"
 #include "controlplane/config/port_cards.h"
+#include "controlplane/config/port_devices.h"
 #include "controlplane/files/descriptor.h"
+#include "dataplane/ports/tap_hold.h"
 
 namespace posthaste::controlplane {
 
@@ -66,6 +68,14 @@ std::expected<void, std::string> check_replaceable(const Config& config) {
             return std::unexpected("--replace: port " + port.name +
                                    " is a NIC, which only one process can use at a time; stop the "
                                    "running router, then start this one");
+        }
+        for (const std::string& device : devices_of(port)) {
+            if (dataplane::is_unnamed_tap(dataplane::DeviceString(device))) {
+                return std::unexpected(
+                    "--replace: port " + port.name +
+                    " is a tap without a fixed iface, so its host would lose the "
+                    "interface; add iface=NAME, and restart the router");
+            }
         }
     }
     return {};

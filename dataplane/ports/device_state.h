@@ -20,7 +20,7 @@ namespace posthaste::dataplane {
 // In order of severity.
 enum class DeviceState : std::uint8_t {
     works,
-    needs_restart,  // a queue hangs; no traffic until the device is stopped and started
+    needs_restart,  // a queue hangs, or a module may be new; no traffic until a stop and start
     recovering,     // the driver repairs the device itself; no traffic or calls to the driver
     silent,         // it does not answer on the PCI bus; no traffic or calls to the driver
     needs_reset,    // no traffic until rte_eth_dev_reset()

@@ -46,6 +46,12 @@ bool KernelBinding::has_changed() const {
     return error ? error == std::errc::no_such_file_or_directory : now != driver_;
 }
 
+unsigned KernelBinding::device_id() const {
+    unsigned id = 0;
+    std::ifstream(device_ / "device") >> std::hex >> id;
+    return id;
+}
+
 bool KernelBinding::is_silent() const {
     if (driver_ != "vfio-pci" && !is_uio(driver_)) {
         return false;

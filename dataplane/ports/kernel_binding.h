@@ -22,6 +22,8 @@ class KernelBinding {
     // True if the device does not answer on the PCI bus. A virtual function is also silent for a
     // moment while the host resets its NIC. False if a kernel driver controls the device (mlx5).
     [[nodiscard]] bool is_silent() const;
+    // The PCI device id; 0 if it cannot be read.
+    [[nodiscard]] unsigned device_id() const;
 
   private:
     std::filesystem::path device_;

@@ -26,6 +26,7 @@
 #include "dataplane/ports/queue_callbacks.h"
 #include "dataplane/ports/receive_filters.h"
 #include "dataplane/ports/vdev.h"
+#include "dataplane/ports/xdp_sockets.h"
 #include "routing/base/address.h"
 
 struct rte_eth_conf;
@@ -218,8 +219,6 @@ class Port {
     [[nodiscard]] bool is_vhost() const noexcept { return traits_->prefix == "net_vhost"; }
 
     [[nodiscard]] bool is_nic() const;
-    [[nodiscard]] bool backend_present() const;
-    [[nodiscard]] bool meets_peer_in_start() const;
     [[nodiscard]] std::expected<void, std::string> prepare_absent();
     [[nodiscard]] std::expected<void, std::string> make();
     [[nodiscard]] std::expected<void, std::string> probe();
@@ -275,10 +274,15 @@ class Port {
     DeviceCounters counters_;
     PacketSockets sockets_;                    // only for af_packet ports
     LearnedMtu learned_mtu_;                   // from the same
+    XdpSockets xdp_sockets_;                   // only for af_xdp ports
     std::unique_ptr<SocketDevice> udp_;        // only for socket ports
     std::optional<InterfaceWatch> interface_;  // only for ports on an existing kernel interface
     std::uint32_t interface_life_ = 0;         // of the interface that the device has open
     std::vector<rte_ring*> handoff_;           // by transmit queue; null: only one worker uses it
 };
+
+// Like Port::open(), for a device that this or another process may have closed a moment ago.
+[[nodiscard]] std::expected<std::unique_ptr<Port>, std::string> open_when_free(
+    const PortOptions& options);
 
 }  // namespace posthaste::dataplane

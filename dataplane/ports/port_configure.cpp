@@ -161,6 +161,7 @@ std::expected<void, std::string> Port::configure() {
     rx_checksum_ = options_.rx_checksum && (info.rx_offload_capa & kChecksums) == kChecksums;
     conf.rxmode.offloads = rx_checksum_ ? kChecksums : 0;
     conf.rxmode.offloads |= filters().wants_vlan_filter(info) ? RTE_ETH_RX_OFFLOAD_VLAN_FILTER : 0;
+    conf.rxmode.offloads |= filters().wants_stripping(info) ? RTE_ETH_RX_OFFLOAD_VLAN_STRIP : 0;
     // Without this interrupt, mlx5 and bnxt do not report that their device was removed.
     conf.intr_conf.rmv = (*info.dev_flags & RTE_ETH_DEV_INTR_RMV) != 0 ? 1 : 0;
     // Without this offload, some drivers send only the first segment of a chain (ixgbe, i40e).

@@ -23,6 +23,7 @@ using posthaste::support::SetupStep;
 using posthaste::support::stand_in;
 using posthaste::support::StandInCard;
 
+constexpr int kMailboxNack = 0x4000'0000;  // the result of ixgbe_set_vfta_vf()
 constexpr std::string_view kLoopAddress = "0000:af:00.";
 constexpr std::string_view kLoopDevice = "net_ring_card";
 constexpr std::string_view kNullAddress = "0000:b0:00.";
@@ -198,6 +199,7 @@ int rte_eth_dev_info_get(std::uint16_t ethdev, rte_eth_dev_info* info) {
         info->default_rxconf.rx_free_thresh = card->model->vector_thresh;
         info->speed_capa = RTE_ETH_LINK_SPEED_25G | RTE_ETH_LINK_SPEED_100G;
         info->rx_offload_capa |= card->model->has_filters ? RTE_ETH_RX_OFFLOAD_VLAN_FILTER : 0;
+        info->rx_offload_capa |= card->model->host_vlan != 0 ? RTE_ETH_RX_OFFLOAD_VLAN_STRIP : 0;
     }
     return rc;
 }
@@ -213,9 +215,10 @@ int rte_eth_dev_configure(std::uint16_t ethdev,
     if (StandInCard* const card = stand_in(ethdev)) {
         const std::lock_guard guard(card->lock);
         card->filters_vlans = (conf->rxmode.offloads & RTE_ETH_RX_OFFLOAD_VLAN_FILTER) != 0;
+        card->strips_on_request = (conf->rxmode.offloads & RTE_ETH_RX_OFFLOAD_VLAN_STRIP) != 0;
         card->queues = std::max(rx_queues, tx_queues);
         card->link_speeds = conf->link_speeds;
-        plain.rxmode.offloads &= ~RTE_ETH_RX_OFFLOAD_VLAN_FILTER;
+        plain.rxmode.offloads &= ~(RTE_ETH_RX_OFFLOAD_VLAN_FILTER | RTE_ETH_RX_OFFLOAD_VLAN_STRIP);
     }
     return DPDK_OWN(rte_eth_dev_configure)(ethdev, rx_queues, tx_queues, &plain);
 }
@@ -296,6 +299,7 @@ int rte_eth_dev_start(std::uint16_t ethdev) {
         card->poll = std::exchange(rte_eth_fp_ops[ethdev].rx_pkt_burst, kReceive[ethdev]);
         card->transmit = std::exchange(rte_eth_fp_ops[ethdev].tx_pkt_burst, kTransmit[ethdev]);
         card->started = true;
+        card->knows_module = card->has_module;
         card->fec = 0;
         card->used_descriptors.clear();
         if (card->model->start_clears_groups) {
@@ -387,6 +391,16 @@ int rte_eth_dev_mac_addr_add(std::uint16_t ethdev, rte_ether_addr* address, std:
         });
 }
 
+int rte_eth_dev_mac_addr_remove(std::uint16_t ethdev, rte_ether_addr* address) {
+    return change_filter(
+        ethdev,
+        [=] { return DPDK_OWN(rte_eth_dev_mac_addr_remove)(ethdev, address); },
+        [=](StandInCard& card) {
+            card.macs.erase(card_mac(*address));
+            return 0;
+        });
+}
+
 int rte_eth_dev_set_mc_addr_list(std::uint16_t ethdev, rte_ether_addr* list, std::uint32_t count) {
     return change_filter(
         ethdev,
@@ -411,6 +425,9 @@ int rte_eth_dev_vlan_filter(std::uint16_t ethdev, std::uint16_t vlan, int on) {
         [=](StandInCard& card) {
             if (!card.filters_vlans) {
                 return -ENOSYS;
+            }
+            if (card.model->host_vlan != 0) {
+                return kMailboxNack;
             }
             if (card.model->vlan_needs_start && !card.started) {
                 return -EINVAL;

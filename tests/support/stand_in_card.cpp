@@ -38,6 +38,7 @@ constexpr auto kCardModels = std::to_array<CardModel>({
     {.name = "iavf",
      .driver = "net_iavf",
      .refill = 32,
+     .prunes_sources = true,
      .asks_host = true,
      .queues_max = 16,
      .ignores_speed = true},
@@ -60,7 +61,9 @@ constexpr auto kCardModels = std::to_array<CardModel>({
      .refill = 32,
      .start_clears_groups = true,
      .counts_by_queue = true,
-     .refused_speeds = RTE_ETH_LINK_SPEED_25G | RTE_ETH_LINK_SPEED_100G},
+     .refused_speeds = RTE_ETH_LINK_SPEED_25G | RTE_ETH_LINK_SPEED_100G,
+     .finds_module_at_start = true},
+    {.name = "ixgbevf_in_vlan", .driver = "net_ixgbe_vf", .frames_per_call = 32, .host_vlan = 100},
     {.name = "mlx5",
      .driver = "mlx5_pci",
      .vlan_drops_untagged = true,
@@ -153,6 +156,9 @@ void StandInCard::obey(std::string_view order) {
         event = RTE_ETH_EVENT_INTR_RESET;
     } else if (order == "strips-tags") {
         strips_tags = true;
+    } else if (order == "pull-module" || order == "insert-module") {
+        has_module = order == "insert-module";
+        knows_module = has_module && !model->finds_module_at_start;
     } else if (order == "unbind") {
         request_device(ethdev);
     } else if (order == "resets-fail" || order == "resets-work") {
@@ -185,16 +191,25 @@ std::uint16_t StandInCard::receive(void* queue, rte_mbuf** frames, std::uint16_t
     const auto asked = static_cast<std::uint16_t>(most);
     std::uint16_t count = asked == 0 ? 0 : poll(queue, frames, asked);
     // Before a callback sees the frames, and again for those that af_packet's callback has read.
+    std::uint16_t seen = 0;
     const auto strip_tags = [&] {
-        std::for_each_n(frames, strips_tags ? count : 0, rte_vlan_strip);
+        for (; seen < count; ++seen) {
+            if (model->host_vlan != 0) {
+                frames[seen]->vlan_tci = model->host_vlan;
+                (void)rte_vlan_insert(&frames[seen]);
+            }
+            if (strips_tags || strips_on_request) {
+                (void)rte_vlan_strip(frames[seen]);
+            }
+        }
     };
     strip_tags();
     for (const auto& [number, reader] : readers) {
         if (rte_eth_fp_ops[ethdev].rxq.data[number] == queue) {
             count = reader.first(ethdev, number, frames, count, asked, reader.second);
+            strip_tags();
         }
     }
-    strip_tags();
     used += count;
     std::uint16_t kept = 0;
     for (std::uint16_t i = 0; i < count; ++i) {

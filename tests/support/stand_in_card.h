@@ -59,6 +59,10 @@ struct CardModel {
     // The default rx_free_thresh, and the minimum for vector receive. 0: reports no burst modes.
     std::uint16_t vector_thresh = 0;
     bool reset_frees_state = false;  // after a failed reset, any call aborts the program
+    bool finds_module_at_start = false;
+    // Its host has put it into this VLAN, which is the untagged network of the software device.
+    // Received frames have the tag, and the host refuses all VLANs of the card's own.
+    std::uint16_t host_vlan = 0;
 
     [[nodiscard]] bool refuses(SetupStep step, unsigned queues) const {
         return step == refuses_queues_at && queues > queues_max;
@@ -86,6 +90,7 @@ struct StandInCard {
     // "firmware-hangs": like "host-hangs", but link queries hang too.
     // "pause", "resume": in between, no queue accepts frames, and rx_xoff_packets rises.
     // "strips-tags": from now on, it reports VLAN tags in the mbuf instead of in the frame.
+    // "pull-module", "insert-module": there is no link without a module.
     // "unbind": the kernel asks for the device, as vfio-pci does.
     // Takes the lock itself.
     void obey(std::string_view order);
@@ -110,6 +115,9 @@ struct StandInCard {
     bool recovering = false;
     bool resets_fail = false;
     bool strips_tags = false;
+    bool strips_on_request = false;
+    bool has_module = true;
+    bool knows_module = true;             // the driver has set it up
     std::atomic<bool> half_reset{false};  // a reset has failed
 
     CardMac own{};

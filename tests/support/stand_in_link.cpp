@@ -41,7 +41,8 @@ int rte_eth_link_get_nowait(std::uint16_t ethdev, rte_eth_link* link) {
                 link->link_speed = mbps;
             }
         }
-        if (card->switch_needs_rs && card->fec != RTE_ETH_FEC_MODE_CAPA_MASK(RS)) {
+        if (!card->knows_module ||
+            (card->switch_needs_rs && card->fec != RTE_ETH_FEC_MODE_CAPA_MASK(RS))) {
             link->link_status = RTE_ETH_LINK_DOWN;
         }
     }

@@ -157,6 +157,21 @@ TEST_F(CardHabits, a_stripped_tag_is_put_back_unless_it_is_the_vlan_of_the_host)
     EXPECT_EQ(seen_as(100), 0);
 }
 
+TEST_F(CardHabits, an_82599_function_in_a_vlan_of_its_host_receives_it_untagged) {
+    ASSERT_EQ(open("ixgbevf_in_vlan"), "");
+    for (const bool after_reset : {false, true}) {
+        ASSERT_TRUE(!after_reset || reset());
+        transmit(port_->mac(), 0, kStranger);
+        rte_mbuf* frame = nullptr;
+        ASSERT_EQ(receive_frames(port_->ethdev(), 0, &frame, 1), 1);
+        EXPECT_EQ(rte_pktmbuf_mtod(frame, const std::uint8_t*)[12], 0x08);
+        rte_pktmbuf_free(frame);
+    }
+    EXPECT_EQ(open("ixgbevf_in_vlan", {.vlan = 100}),
+              "port p0 (0000:af:00.0): vlan = 100 is refused by the host of this virtual function; "
+              "if the host has set a VLAN for it, remove vlan");
+}
+
 TEST_F(CardHabits, a_stripped_tag_that_cannot_be_put_back_makes_the_frame_foreign) {
     for (const bool has_two_tags : {false, true}) {
         rte_mbuf* frame = rte_pktmbuf_alloc(pool_.get());

@@ -60,7 +60,8 @@ def test_a_card_that_is_never_empty_makes_the_worker_shed(lab, card):
 
 
 @pytest.mark.slow
-def test_of_two_routers_on_x710_one_serves_the_shared_address(lab):
+@pytest.mark.parametrize("card", ["i40e", "iavf"])
+def test_of_two_routers_on_x710_one_serves_the_shared_address(lab, card):
     switch = Switch(lab, ["lan"])
     routers = []
     for number, priority in ((1, 200), (2, 100)):
@@ -69,7 +70,7 @@ def test_of_two_routers_on_x710_one_serves_the_shared_address(lab):
         routers.append(lab.router(f"r{number}", [port(
             "lan", "edge", [f"10.7.0.{number}/24"], shared_address=SHARED,
             shared_address_priority=priority, shared_address_interval_ms=1_000)],
-            space, card="i40e").start())
+            space, card=card).start())
     host = lab.namespace("host")
     switch.plug(host, "eth0", "lan", "host")
     host.address("eth0", "10.7.0.50/24")
@@ -82,6 +83,19 @@ def test_of_two_routers_on_x710_one_serves_the_shared_address(lab):
     for agent in agents:
         agent.register()
     exchange(*agents)
+
+
+@pytest.mark.slow
+def test_an_x520_finds_a_cable_that_is_plugged_in_after_its_start(lab):
+    router, agents = router_with_agents(lab, "ixgbe")
+    router.order_card("pull-module")
+    router.await_logged("the device was restarted")
+    router.order_card("insert-module")
+    await_port(router, "up", True)
+    for agent in agents:  # their leases have ended
+        agent.register()
+    exchange(*agents)
+    assert router.log_text().count("the device was restarted") == 1
 
 
 def test_broadcom_carries_a_vlan(lab):

@@ -3,12 +3,14 @@
 
 #include <gtest/gtest.h>
 
+#include <cerrno>
 #include <cstdlib>
 #include <fstream>
 #include <iomanip>
 #include <sstream>
 #include <string>
 
+#include "dataplane/ports/port_text.h"
 #include "tests/support/source_root.h"
 
 namespace posthaste::dataplane {
@@ -20,6 +22,22 @@ TEST(drivers, each_row_has_a_source_and_is_found_by_its_name) {
         EXPECT_EQ(&traits_of(row.prefix), &row) << "an earlier row hides " << row.prefix;
         EXPECT_LE(row.habits.descriptors_min, kCardDescriptorsMin) << row.prefix;
     }
+}
+
+TEST(drivers, only_an_ixgbe_nic_with_a_module_cage_is_restarted_without_link) {
+    constexpr unsigned kX520Sfp = 0x10fb;
+    constexpr unsigned kX540Copper = 0x1528;
+    EXPECT_TRUE(traits_of("ixgbe").habits.misses_new_module(kX520Sfp));
+    EXPECT_FALSE(traits_of("ixgbe").habits.misses_new_module(kX540Copper));
+    EXPECT_FALSE(traits_of("ixgbe_vf").habits.misses_new_module(0));
+    EXPECT_FALSE(traits_of("i40e").habits.misses_new_module(0));
+}
+
+TEST(drivers, an_error_code_of_a_nic_is_not_shown_as_a_system_error) {
+    EXPECT_EQ(why(-EINVAL), "Invalid argument");
+    EXPECT_EQ(why(0x4000'0000),
+              "the NIC, or the host of a virtual function, has refused the request (driver code "
+              "1073741824)");
 }
 
 TEST(drivers, a_name_may_lack_net) {
