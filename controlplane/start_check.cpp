@@ -31,7 +31,6 @@
 #include "controlplane/identity/secret_files.h"
 #include "controlplane/listen/listen_config.h"
 #include "controlplane/memory/machine_memory.h"
-#include "controlplane/monitoring/http_service.h"
 #include "controlplane/numa/node_planner.h"
 #include "controlplane/policy/policy_rules.h"
 #include "controlplane/ports/capture_files.h"
@@ -299,15 +298,16 @@ PolicySource source_for(const Options& options, const Config& config, std::strin
 
 // The router starts without HTTP, too. Nobody has asked for the default address.
 std::string http_warning(const Config& config) {
-    const std::optional<SocketAddress> local = http_address(config.http);
-    if (!local || config.http == HttpConfig{}) {
-        return {};
+    for (const SocketAddress& local : http_addresses(config.http)) {
+        const std::optional<std::string> why = is_in_use(local, SocketKind::tcp)
+                                                   ? "another process uses it"
+                                                   : not_an_own_address(local);
+        if (why && config.http != HttpConfig{}) {
+            return config.path + ": warning: [http] listen = " + config.http.listen + ": " + *why +
+                   '\n';
+        }
     }
-    const std::optional<std::string> why =
-        is_in_use(*local, SocketKind::tcp) ? "another process uses it" : not_an_own_address(*local);
-    return why ? config.path + ": warning: [http] listen = " + config.http.listen + ": " + *why +
-                     '\n'
-               : "";
+    return {};
 }
 
 std::string queue_warnings(const Config& config) {

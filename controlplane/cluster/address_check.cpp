@@ -9,6 +9,7 @@
 #include <sstream>
 
 #include "controlplane/cluster/kernel_address.h"
+#include "controlplane/config/listen_addresses.h"
 
 namespace posthaste::controlplane {
 
@@ -39,6 +40,21 @@ std::optional<std::string> not_an_own_address(const SocketAddress& local) {
     }
     return errno == EADDRNOTAVAIL ? "no interface of this machine has the address"
                                   : std::string(std::strerror(errno));
+}
+
+bool machine_has_ipv6() {
+    return !not_an_own_address(socket_address(*routing::IpAddress::from_text("::1"), 0));
+}
+
+std::vector<SocketAddress> http_addresses(const HttpConfig& config) {
+    std::vector<SocketAddress> all;
+    for (const ListenPort& each :
+         parse_http_listen(config.listen, machine_has_ipv6()).value_or(std::vector<ListenPort>())) {
+        for (const routing::IpAddress& address : each.addresses) {
+            all.push_back(socket_address(address, each.port));
+        }
+    }
+    return all;
 }
 
 bool is_in_use(const SocketAddress& local, SocketKind kind, const std::filesystem::path& net) {

@@ -6,13 +6,20 @@
 #include <filesystem>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "controlplane/cluster/sockets.h"
+#include "controlplane/config/config.h"
 
 namespace posthaste::controlplane {
 
 // The reason why this machine does not have the address; nullopt: it has.
 [[nodiscard]] std::optional<std::string> not_an_own_address(const SocketAddress& local);
+
+[[nodiscard]] bool machine_has_ipv6();
+
+// The addresses of [http] listen; none if HTTP is off.
+[[nodiscard]] std::vector<SocketAddress> http_addresses(const HttpConfig& config);
 
 enum class SocketKind : std::uint8_t { udp, tcp };
 

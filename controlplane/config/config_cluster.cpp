@@ -152,8 +152,7 @@ void check_cluster(const Config& config, Findings& findings) {
         findings.add(
             line,
             "cluster",
-            (cluster.default_node.empty() ? "[system] name '" : "the host name '") +
-                cluster_node(config) +
+            "[system] name '" + cluster_node(config) +
                 "' is not a valid node name; allowed: node = a name of A-Z, a-z, 0-9, '.' and '-'");
     }
     check_seeds(cluster, findings);

@@ -477,9 +477,10 @@ constexpr KeyRow kGeneralKeys[] = {
     field<&HttpConfig::listen>(
         {.name = "listen",
          .min = 2,
-         .max = 64,
+         .max = 255,
          .rule = TextRule::listen,
-         .help = "Listen address (on a kernel interface) and TCP port. Other hosts get only "
+         .help = "Addresses (on kernel interfaces) and TCP ports, as for --listen: :9747 is all "
+                 "addresses of IPv4 and IPv6. Other hosts get only "
                  "/metrics, /livez and /readyz, unless allow_from lists them."}),
     written_by(
         [](Source source) {

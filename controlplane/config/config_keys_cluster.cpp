@@ -38,8 +38,8 @@ constexpr KeyRow kClusterKeys[] = {
          .example = "west-1",
          .help = "Name of this router in the cluster. It must be unique and must never change. Not "
                  "set: [system] name if set, otherwise the name recorded in the store unless that "
-                 "is posthaste, otherwise "
-                 "the host name."}),
+                 "is posthaste, otherwise the host name, with '-' for each character that a name "
+                 "cannot have."}),
     field<&ClusterConfig::port>(
         {.name = "port",
          .min = 1,

@@ -497,7 +497,8 @@ constexpr KeyRow kNamedSectionKeys[] = {
          .reloadable = true,
          .example = "billing/*",
          .help = "Capabilities that the tenant's agents may offer: names, or prefixes ending in "
-                 "'*'. Not set: all, including regular expressions."}),
+                 "'*' or '**', which both match at any depth. Not set: all, including regular "
+                 "expressions."}),
     field<&TenantConfig::ports>(
         {.name = "ports",
          .max = kPortsMax,

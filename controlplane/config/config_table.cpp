@@ -189,7 +189,8 @@ std::string allowed_text(const KeyRow& key) {
         case TextRule::endpoint:
             return "ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT";
         case TextRule::listen:
-            return "ADDRESS, ADDRESS:PORT, [ADDRESS]:PORT or off; 0.0.0.0 is every IPv4 address";
+            return "off, or a list of ADDRESS, ADDRESS:PORT, [IPv6]:PORT, localhost:PORT, PORT (on "
+                   "127.0.0.1) or :PORT (on all addresses)";
         case TextRule::node:
             return std::to_string(key.min) + " to " + std::to_string(key.max) +
                    " characters of A-Z, a-z, 0-9, '.' and '-'";

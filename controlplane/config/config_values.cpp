@@ -8,6 +8,7 @@
 
 #include "controlplane/config/endpoint_text.h"
 #include "controlplane/config/joined.h"
+#include "controlplane/config/listen_addresses.h"
 #include "controlplane/config/member_list.h"
 #include "controlplane/config/own_address.h"
 #include "controlplane/config/port_addresses.h"
@@ -105,7 +106,7 @@ Why check_text(const KeyRow& key, std::string_view text) {
         case TextRule::endpoint:
             return host_endpoint_from_text(text) ? "" : "not the IP address of a host";
         case TextRule::listen:
-            return text == "off" || endpoint_from_text(text) ? "" : "not an IP address";
+            return parse_http_listen(text, true) ? "" : "not an address to listen on";
         case TextRule::none:
         case TextRule::ipv4:
         case TextRule::ipv6:
@@ -146,6 +147,16 @@ bool is_node_name(std::string_view name) {
         return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
                c == '.' || c == '-';
     });
+}
+
+std::string node_name_of_host(std::string host) {
+    std::ranges::replace_if(
+        host,
+        [](char c) {
+            return !is_node_name({&c, 1});
+        },
+        '-');
+    return host;
 }
 
 bool is_legal_name(std::string_view name) {

@@ -112,6 +112,8 @@ requires(std::numeric_limits<T>::is_integer && !std::is_same_v<T, bool>) [[nodis
 
 // [A-Za-z0-9.-]: name of a cluster member.
 [[nodiscard]] bool is_node_name(std::string_view name);
+// Each character that a node name cannot have becomes '-'.
+[[nodiscard]] std::string node_name_of_host(std::string host);
 
 // [a-z0-9_-], 1 to 32 bytes: names of ports and routers.
 [[nodiscard]] bool is_legal_name(std::string_view name);

@@ -15,10 +15,10 @@
 #include "controlplane/cluster/kernel_address.h"
 #include "controlplane/config/access_defaults.h"
 #include "controlplane/config/endpoint_text.h"
+#include "controlplane/config/listen_addresses.h"
 #include "controlplane/config/loopback_mtu.h"
 #include "controlplane/config/socket_defaults.h"
 #include "controlplane/files/user_folder.h"
-#include "controlplane/listen/listen_addresses.h"
 #include "controlplane/memory/machine_memory.h"
 #include "controlplane/process/instance.h"
 
@@ -174,8 +174,7 @@ std::expected<Config, ConfigError> listen_config(std::span<const std::string> wo
     };
     const bool starts = purpose == ListenPurpose::start || purpose == ListenPurpose::replace;
     const int machine_code = starts ? kExitNoStart : kExitMeaning;
-    const auto listen = parse_listen(
-        words, !not_an_own_address(socket_address(*routing::IpAddress::from_text("::1"), 0)));
+    const auto listen = parse_listen(words, machine_has_ipv6());
     if (!listen) {
         return refusal(kExitMeaning, listen.error());
     }

@@ -3,27 +3,17 @@
 
 #include <utility>
 
+#include "controlplane/cluster/address_check.h"
 #include "controlplane/cluster/cluster_text.h"
-#include "controlplane/config/endpoint_text.h"
 #include "controlplane/process/log.h"
 
 namespace posthaste::controlplane {
-
-std::optional<SocketAddress> http_address(const HttpConfig& config) {
-    const std::optional<EndpointText> local = endpoint_from_text(config.listen);
-    if (!local) {
-        return std::nullopt;
-    }
-    return socket_address(local->address, local->port.value_or(HttpConfig::kPort));
-}
 
 HttpService::HttpService(const HttpConfig& config,
                          AdminModule& admin,
                          MonitoringModule& monitoring,
                          dataplane::WakeEvent& wake)
-    : address_(http_address(config)),
-      is_default_(config.listen == HttpConfig{}.listen),
-      calls_([&wake] { wake.wake(); }) {
+    : is_default_(config.listen == HttpConfig{}.listen), calls_([&wake] { wake.wake(); }) {
     const auto question = [this, &monitoring](Outcome (MonitoringModule::*answer)()) {
         return [this, &monitoring, answer] {
             return calls_.call([&monitoring, answer] { return (monitoring.*answer)(); });
@@ -48,7 +38,11 @@ HttpService::HttpService(const HttpConfig& config,
         return calls_.call(copy) ? std::optional(*networks) : std::nullopt;
     };
     backend_.metrics = monitoring.metrics();
-    backend_.on_loopback = address_ && ip_of(*address_).is_loopback();
+    backend_.on_loopback = true;
+    for (const SocketAddress& address : http_addresses(config)) {
+        listeners_.push_back({address});
+        backend_.on_loopback &= ip_of(address).is_loopback();
+    }
 }
 
 std::optional<Outcome> HttpService::call_in_slices(std::function<Reply()> begin) {
@@ -75,20 +69,26 @@ std::optional<Outcome> HttpService::call_in_slices(std::function<Reply()> begin)
 }
 
 void HttpService::turn(std::uint64_t now_ms) {
-    if (server_ == nullptr && address_ && now_ms >= next_try_ms_) {
+    if (now_ms >= next_try_ms_) {
         next_try_ms_ = now_ms + 1'000;
-        listen(*address_);
+        for (Listener& listener : listeners_) {
+            if (listener.server == nullptr) {
+                listen(listener);
+            }
+        }
     }
     calls_.serve();
 }
 
-void HttpService::listen(const SocketAddress& address) {
-    auto opened = HttpServer::open(
-        address, [this](const HttpRequest& request) { return route_request(backend_, request); });
+void HttpService::listen(Listener& listener) {
+    auto opened = HttpServer::open(listener.address, [this](const HttpRequest& request) {
+        const std::lock_guard guard(one_request_);
+        return route_request(backend_, request);
+    });
     if (opened) {
-        server_ = std::move(*opened);
-        log_notice("status page and metrics: http://" + text_of(address) + "/");
-    } else if (!std::exchange(failed_before_, true)) {
+        listener.server = std::move(*opened);
+        log_notice("status page and metrics: http://" + text_of(listener.address) + "/");
+    } else if (!std::exchange(listener.has_failed, true)) {
         // Several routers on one machine have the same default.
         log_at(is_default_ ? LogLevel::notice : LogLevel::warning,
                {},

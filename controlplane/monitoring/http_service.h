@@ -8,7 +8,9 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
+#include <vector>
 
 #include "controlplane/admin/admin_module.h"
 #include "controlplane/monitoring/control_calls.h"
@@ -17,9 +19,6 @@
 #include "dataplane/wake_event.h"
 
 namespace posthaste::controlplane {
-
-// nullopt: HTTP is off.
-[[nodiscard]] std::optional<SocketAddress> http_address(const HttpConfig& config);
 
 class HttpService {
   public:
@@ -41,18 +40,23 @@ class HttpService {
     [[nodiscard]] bool has_request() const noexcept { return calls_.is_pending(); }
 
   private:
-    void listen(const SocketAddress& address);
+    struct Listener {
+        SocketAddress address;
+        std::unique_ptr<HttpServer> server{};
+        bool has_failed = false;
+    };
+
+    void listen(Listener& listener);
     // The server's thread: runs `begin` on the control thread, and then each slice of its reply.
     [[nodiscard]] std::optional<Outcome> call_in_slices(std::function<Reply()> begin);
 
-    const std::optional<SocketAddress> address_;
     const bool is_default_;
     ControlCalls calls_;
     std::unique_ptr<StreamingReply> sliced_;  // of the latest request
     HttpBackend backend_;
     std::uint64_t next_try_ms_ = 0;
-    bool failed_before_ = false;
-    std::unique_ptr<HttpServer> server_;  // last: its thread uses the other members
+    std::mutex one_request_;  // each listener has a thread; the control thread never takes it
+    std::vector<Listener> listeners_;  // last: their threads use the other members
 };
 
 }  // namespace posthaste::controlplane

@@ -295,10 +295,6 @@ std::vector<std::string> StoreFile::nodes_of(std::string_view cluster) {
     return nodes;
 }
 
-bool StoreFile::has_claimed_agents() {
-    return ask(handles_->database.get(), "SELECT EXISTS(SELECT * FROM session)") == "1";
-}
-
 std::expected<std::uint64_t, std::string> StoreFile::last_counter(std::string_view cluster,
                                                                   std::string_view node) {
     Statement& last = handles_->last_counter;

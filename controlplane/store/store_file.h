@@ -46,8 +46,6 @@ class StoreFile {
     [[nodiscard]] std::vector<std::string> nodes_of(std::string_view cluster);
     // An absent note is empty.
     [[nodiscard]] StoredNotes notes();
-    // Whether the router has claimed any of the stored agents in a cluster.
-    [[nodiscard]] bool has_claimed_agents();
     // The generation counter of this router's latest run, from this file; 0: there was none.
     [[nodiscard]] std::expected<std::uint64_t, std::string> last_counter(std::string_view cluster,
                                                                          std::string_view node);

@@ -122,13 +122,10 @@ std::expected<void, std::string> StoreModule::open_file() {
     options.node = cluster_node(config);
     options.cpus = parts_.cpus;
     // Every router outside a cluster runs under the default of [system] name, so that name is no
-    // router's own. It stays only while peers may have claims under it, which would rival the new
-    // ones.
+    // router's own.
     if (!config.cluster.default_node.empty()) {
-        options.keeps_node = [is_chosen = !config.cluster.address_choice.empty()](
-                                 const std::string& node, bool has_claimed_agents) {
-            return is_node_name(node) &&
-                   (node != SystemConfig{}.name || (has_claimed_agents && !is_chosen));
+        options.keeps_node = [](const std::string& node) {
+            return is_node_name(node) && node != SystemConfig{}.name;
         };
     }
     auto opened = Store::open(options);

@@ -288,8 +288,7 @@ void StoreThread::choose_node() {
         return;
     }
     const std::vector<std::string> nodes = file_->nodes_of(options_.cluster);
-    const auto kept = std::ranges::find_if(
-        nodes, std::bind_back(options_.keeps_node, file_->has_claimed_agents()));
+    const auto kept = std::ranges::find_if(nodes, options_.keeps_node);
     const Lock lock(mutex_);
     if (!opened_ && !late_ && kept != nodes.end() && std::ranges::count(nodes, node_) == 0) {
         node_ = *kept;

@@ -31,8 +31,7 @@ struct StoreOptions {
     std::string cluster;  // with `node`: the router whose generations are counted
     std::string node;
     // If set, and the file has not run under `node`: chooses among the names under which it has.
-    // See StoreFile::has_claimed_agents() for the second argument.
-    std::function<bool(const std::string& node, bool has_claimed_agents)> keeps_node{};
+    std::function<bool(const std::string& node)> keeps_node{};
     HelperCpus cpus{};  // without a spare one, the thread stays on those of its creator
 };
 

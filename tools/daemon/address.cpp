@@ -9,7 +9,20 @@
 #include <charconv>
 #include <cstring>
 
+#include "controlplane/files/descriptor.h"
+#include "routing/base/listen_text.h"
+
 namespace posthaste::link {
+
+namespace {
+
+std::unexpected<std::string> invalid_address(std::string_view text) {
+    return std::unexpected("'" + std::string(text) +
+                           "' is not a valid address; use PORT, HOST:PORT or [IPv6]:PORT" +
+                           (text.contains("://") ? ", not a URL" : ""));
+}
+
+}  // namespace
 
 std::expected<SocketAddress, std::string> SocketAddress::from_path(std::string_view path) {
     SocketAddress address;
@@ -46,11 +59,24 @@ std::expected<HostAndPort, std::string> HostAndPort::from_text(std::string_view 
     const auto [end, error] = std::from_chars(port.begin(), port.end(), result.port);
     if (error != std::errc() || end != port.end() ||
         host.find_first_of(bracketed ? "/ " : ":/ []") != host.npos) {
-        return std::unexpected("'" + std::string(text) +
-                               "' is not a valid address; use PORT, HOST:PORT or [IPv6]:PORT" +
-                               (text.find("://") != text.npos ? ", not a URL" : ""));
+        return invalid_address(text);
     }
     return result;
+}
+
+std::expected<HostAndPort, std::string> HostAndPort::for_listener(
+    std::string_view text, std::optional<std::uint16_t> usual_port) {
+    const auto parts = routing::ListenText::split(text);
+    const std::optional<std::uint16_t> port = parts.port_or(usual_port);
+    if (!port || parts.host.empty() || parts.host.find_first_of("/ []") != text.npos) {
+        return invalid_address(text);
+    }
+    if (parts.host != routing::ListenText::kAllAddresses) {
+        return HostAndPort{std::string(parts.host), *port};
+    }
+    // A listener on :: also serves IPv4.
+    const controlplane::Descriptor trial(::socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    return HostAndPort{trial.is_open() ? "::" : "0.0.0.0", *port};
 }
 
 std::string HostAndPort::to_text() const {

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -41,6 +42,9 @@ struct HostAndPort {
 
     // PORT, :PORT, HOST:PORT or [IPv6]:PORT. Without a host it is 127.0.0.1.
     [[nodiscard]] static std::expected<HostAndPort, std::string> from_text(std::string_view text);
+    // An address to listen on; see routing::ListenText. Without `usual_port`, it must have a port.
+    [[nodiscard]] static std::expected<HostAndPort, std::string> for_listener(
+        std::string_view text, std::optional<std::uint16_t> usual_port);
     [[nodiscard]] std::string to_text() const;
     // Waits for the name server. Returns at least one address.
     [[nodiscard]] std::expected<std::vector<SocketAddress>, std::string> resolve() const;

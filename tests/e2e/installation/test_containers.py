@@ -17,7 +17,7 @@ from lab.timing import HANG_SECONDS
 
 EXAMPLES = ROOT / "configs/containers"
 # Arguments: the host name, the folder of the site, ro or rw, and the command.
-ENTER = """hostname "$1"
+ENTER = """printf %s "$1" >/proc/sys/kernel/hostname
 mount --bind "$2/hosts" /etc/hosts
 mount --bind "$2/nsswitch.conf" /etc/nsswitch.conf
 mount -t tmpfs none /run
@@ -277,3 +277,18 @@ def test_a_router_has_its_host_s_name_unless_its_store_has_another(lab):
         router.namespace.name = host
         assert router.start().command("show", "version")["node"] == "router1"
         assert router.stop() == 0
+
+
+def test_no_router_gets_the_default_name_from_its_host_or_its_store(lab):
+    """It has first run in a cluster under that name, with an agent."""
+    site = Boxes(lab)
+    router = site.router("router1", "10.89.0.11")
+    router.namespace.name = "app_01"
+    edit(router, "address = auto", "address = 10.89.0.11\nnode = posthaste")
+    edit(router, "seeds = router1, router2, router3", "")
+    router.start()
+    site.agent("10.89.0.11")
+    assert router.stop() == 0
+    edit(router, "node = posthaste", "")
+    assert router.start().command("show", "version")["node"] == "app-01"
+    assert len(router.agents()) == 1

@@ -117,3 +117,11 @@ def test_another_host_learns_only_the_code_of_what_fails_readiness(lab):
     assert "has not joined its cluster" in site.from_itself("/readyz")[1]
     site.allow("10.9.0.2")
     assert "has not joined its cluster" in site.from_other("/readyz")[1]
+
+
+@pytest.mark.parametrize("listen", [":9747", "localhost", "127.0.0.1, [::1]:9747"])
+def test_http_serves_both_ip_families_together(lab, listen):
+    router = lab.router("r", [QUIET_PORT, ("http", {"listen": listen})], lab.namespace("r")).start()
+    router.await_logged("status page and metrics: http://", 2)
+    for address in "127.0.0.1", "::1":
+        assert fetch(router.namespace, address, "/show/version")[0] == 200

@@ -2,6 +2,7 @@
 """Isolated tenants offer one name, and neither affects where the other's messages go."""
 import pytest
 
+import posthaste
 from e2e.cluster.socket_site import SocketSite, gather, publish
 from lab.keyed import KeyedAgent, Prover
 from lab.namespaces import wait_until
@@ -42,3 +43,11 @@ def test_a_tenant_keeps_its_conversations_and_lists_while_another_scales(lab):
         assert gather(caller, NAME) == {each.agent for each in caller.providers(NAME)} == {*before}
         publish(caller, NAME, b"news")
     wait_until(lambda: all(provider.received.count(b"news") == 2 for provider in own))
+
+
+def test_a_tenant_s_double_star_covers_names_at_any_depth(lab):
+    site = SocketSite(lab, 1, changes={"tenant a": {"capabilities": "shop/**"}}).start()
+    provider = site.provider(1, "shop/cart/add", "shop/orders/**")
+    assert site.caller(1).request("shop/orders/eu/place", b"x").source == provider.id
+    with pytest.raises(posthaste.Refused):
+        site.provider(1, "shops/cart")

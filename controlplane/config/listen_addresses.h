@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The values of --listen: from the words that a user types to UDP ports and their addresses.
+// The values of --listen and of [http] listen: from what a user types to ports and their addresses.
 #pragma once
 
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "routing/base/address.h"
@@ -22,5 +24,8 @@ struct ListenPort {
 // of each family; `has_ipv6` tells whether the machine has ::1. The error has cause and cure.
 [[nodiscard]] std::expected<std::vector<ListenPort>, std::string> parse_listen(
     std::span<const std::string> words, bool has_ipv6);
+// The same words, separated by commas, and without port 0; or "off". nullopt: one is invalid.
+[[nodiscard]] std::optional<std::vector<ListenPort>> parse_http_listen(std::string_view text,
+                                                                       bool has_ipv6);
 
 }  // namespace posthaste::controlplane

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-#include "controlplane/listen/listen_addresses.h"
+#include "controlplane/config/listen_addresses.h"
 
 #include <algorithm>
-#include <charconv>
+#include <format>
 #include <optional>
+#include <ranges>
 #include <string_view>
 
 #include "controlplane/config/config.h"
 #include "controlplane/config/port_addresses.h"
 #include "controlplane/config/saved_text.h"
+#include "routing/base/listen_text.h"
+#include "routing/base/text.h"
 
 namespace posthaste::controlplane {
 
@@ -16,39 +19,11 @@ namespace {
 
 using routing::IpAddress;
 
-struct HostAndPort {
-    std::string_view host;
-    std::optional<std::string_view> port{};
-};
-
-HostAndPort split_listen_word(std::string_view word) {
-    if (!word.empty() && word.find_first_not_of("0123456789") == std::string_view::npos) {
-        return {"127.0.0.1", word};
-    }
-    if (word.starts_with('[') && word.ends_with(']')) {
-        return {word.substr(1, word.size() - 2)};
-    }
-    if (const std::size_t end = word.find("]:");
-        word.starts_with('[') && end != std::string_view::npos) {
-        return {word.substr(1, end - 1), word.substr(end + 2)};
-    }
-    if (std::ranges::count(word, ':') == 1) {
-        const std::size_t colon = word.find(':');
-        return {colon == 0 ? "*" : word.substr(0, colon), word.substr(colon + 1)};
-    }
-    return {word};
-}
-
-std::optional<std::uint16_t> listen_port(std::string_view text) {
-    std::uint16_t port = 0;
-    const char* const end = text.data() + text.size();
-    const auto [stop, error] = std::from_chars(text.data(), end, port);
-    return error == std::errc{} && stop == end ? std::optional(port) : std::nullopt;
-}
-
 std::expected<std::vector<IpAddress>, std::string> listen_hosts(std::string_view host,
+                                                                std::uint16_t usual_port,
                                                                 bool has_ipv6) {
-    if (const bool is_all = host == "*"; is_all || lower_case(host) == "localhost") {
+    if (const bool is_all = host == routing::ListenText::kAllAddresses;
+        is_all || lower_case(host) == "localhost") {
         std::vector both = {*IpAddress::from_text(is_all ? "0.0.0.0" : "127.0.0.1"),
                             *IpAddress::from_text(is_all ? "::" : "::1")};
         both.resize(has_ipv6 ? 2 : 1);
@@ -59,7 +34,9 @@ std::expected<std::vector<IpAddress>, std::string> listen_hosts(std::string_view
         return std::unexpected(
             std::string(host.find('%') != std::string_view::npos ? "an address takes no zone"
                                                                  : "not an IP address") +
-            "; write 127.0.0.1:4747, [::1]:4747, localhost:4747, or :4747 for all addresses");
+            std::format(
+                "; write 127.0.0.1:{0}, [::1]:{0}, localhost:{0}, or :{0} for all addresses",
+                usual_port));
     }
     if (!address->is_host_or_loopback() && !address->is_any()) {
         return std::unexpected(
@@ -81,25 +58,46 @@ void add_listen_address(std::vector<IpAddress>& all, const IpAddress& address) {
     }
 }
 
+std::expected<void, std::string> add_listen_word(std::vector<ListenPort>& ports,
+                                                 std::string_view word,
+                                                 std::uint16_t usual_port,
+                                                 bool has_ipv6) {
+    const auto parts = routing::ListenText::split(word);
+    const auto hosts = listen_hosts(parts.host, usual_port, has_ipv6);
+    const std::optional<std::uint16_t> port = parts.port_or(usual_port);
+    if (!hosts || !port) {
+        return std::unexpected(hosts ? "not a port; allowed: 1 to 65535, or 0 for a free one"
+                                     : hosts.error());
+    }
+    const auto known = std::ranges::find(ports, *port, &ListenPort::port);
+    ListenPort& entry = known != ports.end() ? *known : ports.emplace_back(ListenPort{*port});
+    for (const IpAddress& address : *hosts) {
+        add_listen_address(entry.addresses, address);
+    }
+    return {};
+}
+
 }  // namespace
 
 std::expected<std::vector<ListenPort>, std::string> parse_listen(std::span<const std::string> words,
                                                                  bool has_ipv6) {
     std::vector<ListenPort> ports;
     for (const std::string& word : words) {
-        const HostAndPort parts = split_listen_word(word);
-        const auto hosts = listen_hosts(parts.host, has_ipv6);
-        const std::optional<std::uint16_t> port =
-            parts.port ? listen_port(*parts.port) : DataplaneConfig{}.udp_port;
-        if (!hosts || !port) {
-            return std::unexpected(
-                "--listen " + word + ": " +
-                (hosts ? "not a port; allowed: 1 to 65535, or 0 for a free one" : hosts.error()));
+        if (const auto added = add_listen_word(ports, word, DataplaneConfig{}.udp_port, has_ipv6);
+            !added) {
+            return std::unexpected("--listen " + word + ": " + added.error());
         }
-        const auto known = std::ranges::find(ports, *port, &ListenPort::port);
-        ListenPort& entry = known != ports.end() ? *known : ports.emplace_back(ListenPort{*port});
-        for (const IpAddress& address : *hosts) {
-            add_listen_address(entry.addresses, address);
+    }
+    return ports;
+}
+
+std::optional<std::vector<ListenPort>> parse_http_listen(std::string_view text, bool has_ipv6) {
+    std::vector<ListenPort> ports;
+    for (const auto word : std::views::split(text == "off" ? "" : text, ',')) {
+        if (!add_listen_word(
+                ports, routing::strip(std::string_view(word)), HttpConfig::kPort, has_ipv6) ||
+            ports.back().port == 0) {
+            return std::nullopt;
         }
     }
     return ports;

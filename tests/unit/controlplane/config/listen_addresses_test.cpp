@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What users type after --listen.
-#include "controlplane/listen/listen_addresses.h"
+#include "controlplane/config/listen_addresses.h"
 
 #include <gtest/gtest.h>
 
@@ -46,6 +46,19 @@ TEST(parse_listen, addresses_of_one_port_do_not_overlap) {
     EXPECT_EQ(listened({"192.0.2.1", "[::1]:5000", "::1"}), "192.0.2.1 ::1 4747; ::1 5000");
     EXPECT_EQ(listened({"localhost", "0.0.0.0", "192.0.2.1"}), "::1 0.0.0.0 4747");
     EXPECT_EQ(listened({"5000", "localhost:5000"}), "127.0.0.1 ::1 5000");
+}
+
+TEST(parse_http_listen, takes_a_list_of_the_same_forms) {
+    const auto ports = parse_http_listen("192.0.2.1, [2001:db8::1],:9000", true).value();
+    ASSERT_EQ(ports.size(), 2U);
+    EXPECT_EQ(ports[0].port, 9'747);
+    EXPECT_EQ(ports[0].addresses.size(), 2U);
+    EXPECT_EQ(ports[1].port, 9'000);
+    EXPECT_EQ(ports[1].addresses.size(), 2U);
+    EXPECT_TRUE(parse_http_listen("off", true).value().empty());
+    for (const char* const text : {":0", "192.0.2.1,", "off, 9000", "example.org"}) {
+        EXPECT_FALSE(parse_http_listen(text, true)) << text;
+    }
 }
 
 TEST(parse_listen, refuses_the_rest_with_the_word_and_the_cause) {
