@@ -391,6 +391,8 @@ void Router::add_operation(std::optional<LogLevel> log_level) {
     auto& agents = get<AgentsModule>();
     auto* const cluster = modules_.find<ClusterModule>();
     add<ServiceModule>({config_,
+                        clock_,
+                        tables.rib(),
                         *publisher_,
                         workers,
                         get<SharedAddressModule>(),

@@ -100,6 +100,10 @@ std::size_t ask_for_other_socket(const ControlRequest& request) {
         request.frame, request.view, Type::error, ErrorCode::conflict, reason);
 }
 
+const char* drain_text(bool shuts_down) {
+    return shuts_down ? "this router is shutting down" : "this router is drained for maintenance";
+}
+
 // A client or gate that looks for a better router sends an extended hello.
 void add_condition(std::vector<std::uint8_t>& tlvs,
                    const ControlRequest& request,
@@ -273,8 +277,9 @@ Registrar::Served Registrar::serve(ControlRequest& request, std::uint64_t now_ms
         note_gate_close(rib_, request);
         return ControlOutcome{};
     }
-    if (draining_ && type == Type::register_agent) {
-        return std::unexpected(Refusal{ErrorCode::draining, "this router is shutting down"});
+    if (type == Type::register_agent &&
+        (draining_ || (drained_ && !rib_.agents().contains(request.header.source)))) {
+        return std::unexpected(Refusal{ErrorCode::draining, drain_text(draining_)});
     }
     // Before the cookie: clients take a cookie as evidence that the socket is still their own.
     if (type == Type::register_agent && (request.header.flags & routing::flag::new_socket) != 0 &&
@@ -294,7 +299,7 @@ Registrar::Served Registrar::serve(ControlRequest& request, std::uint64_t now_ms
                 return std::unexpected(
                     Refusal{ErrorCode::too_large, "pad the payload to 60 bytes"});
             }
-            add_condition(*cookie, request, condition_, draining_);
+            add_condition(*cookie, request, condition_, draining_ || drained_);
             return ControlOutcome{.answer_bytes = answer_with(request, Type::cookie, *cookie)};
         }
         authenticator_->identify(request);

@@ -115,8 +115,10 @@ class Registrar {
     // What a client is told that asks whether it should move here.
     void set_condition(routing::RouterCondition condition) noexcept { condition_ = condition; }
 
-    // While the router drains, it refuses registrations and accepts deregistrations.
+    // A router that shuts down refuses all registrations; a drained one only those of new agents.
     void set_draining(bool draining) noexcept { draining_ = draining; }
+
+    void set_drained(bool drained) noexcept { drained_ = drained; }
 
     // While the tables may be incomplete, errors and query replies say so.
     void set_unsettled(bool unsettled) noexcept { unsettled_ = unsettled; }
@@ -236,6 +238,7 @@ class Registrar {
     TenantOf tenant_of_;
     std::uint16_t smallest_mtu_ = 0;
     bool draining_ = false;
+    bool drained_ = false;
     bool unsettled_ = false;
     std::uint16_t ack_flags_ = 0;
     std::uint64_t started_ms_ = 0;

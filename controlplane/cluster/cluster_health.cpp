@@ -191,6 +191,9 @@ void judge_cluster(const Json& snapshot, HealthFindings& found) {
         if (snapshot.at("router").at("draining") == false) {
             found.add(kRouterAlone, "this router has left the cluster; restart it to join again");
         }
+    } else if (cluster.at("alone") == true && cluster.at("members").at("left") != 0 &&
+               cluster.at("members").at("failed") == 0) {
+        found.add(kRouterAlone, "this router is alone, because all others have left the cluster");
     } else if (cluster.at("alone") == true) {
         found.add(kRouterAlone,
                   "this router is alone, but has seeds; check the management network and the "

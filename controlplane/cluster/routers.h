@@ -74,6 +74,9 @@ class Routers {
     // Routers that changed since the last call; the last state of each. Those beyond `most` wait.
     [[nodiscard]] std::vector<RouterMember> take_changes(std::size_t most = SIZE_MAX);
 
+    // There were other routers, and each has left the cluster.
+    [[nodiscard]] bool have_all_left() const;
+
     // Names of the live routers that are beyond routers_max.
     [[nodiscard]] const std::set<std::string>& left_out() const noexcept { return left_out_; }
 

@@ -65,7 +65,7 @@ void PathNotes::tell(const PathTests::Change& change) {
     add_event(up ? NotedKind::path_up : NotedKind::path_down, slot->config.name, path);
     if (up) {
         log_notice("router " + slot->config.name + " answers at " + path);
-    } else {
+    } else if (!slot->out && !slot->leaving) {  // the cluster reports those
         log_warning("router " + slot->config.name + " has not answered at " + path + " for " +
                     std::to_string(change.silent_ms) +
                     " ms: it gets no messages there; check the network between the fabric ports, "

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // MoveNotices: tells the agents at a service address to check their registration, when this router
-// stops or their port goes down. Control thread only.
+// stops, withdraws its route, or their port goes down. Control thread only.
 //
 // The switch then leads their frames to another router or port. An idle agent would notice that
 // only at its next heartbeat, up to a second later. The notice is the error unauthorised, which

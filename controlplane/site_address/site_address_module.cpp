@@ -160,6 +160,10 @@ void SiteAddressModule::follow_router() {
     const RouteOffer next = next_offer(offer_, parts_.service.state(), serves);
     if (std::exchange(offer_, next) != next) {
         is_told_ = false;
+        for (std::size_t i = 0; next == RouteOffer::withdrawn && !draining_ && i < ports_.size();
+             ++i) {
+            notices_.begin(i);
+        }
         log_notice("routes to anycast addresses: " +
                    std::string(kOfferNames[static_cast<std::size_t>(next)]));
     }

@@ -47,6 +47,7 @@ constexpr const char* kFooter =
     "cluster check: 0 healthy, 1 routers are inconsistent, missing or unhealthy, 2 some routers\n"
     "did not respond, or this router is not in a cluster.\n"
     "cluster keys: 1 if a member has failed.\n"
+    "drain: 1 if agents have stayed.\n"
     "policy explain: 0 allowed, 1 refused or redirected, or the result depends on the port.";
 
 struct Line {

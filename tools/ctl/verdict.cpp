@@ -37,7 +37,7 @@ int patience_ms(std::span<const std::string> words, int timeout_ms) {
     // To remove the agents of a port takes some seconds for each million.
     const bool clears_port = words.size() >= 3 && words[0] == "agent" && words[1] == "remove" &&
                              words[2].starts_with("--port");
-    if (clears_port || (!words.empty() && words[0] == "reload")) {
+    if (clears_port || (!words.empty() && (words[0] == "reload" || words[0] == "drain"))) {
         return std::max(timeout_ms, kReloadMs);
     }
     const bool asks = words.size() >= 2 && words[0] == "cluster";

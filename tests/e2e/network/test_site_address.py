@@ -153,6 +153,8 @@ def test_a_router_that_is_cut_off_withdraws_its_route(lab):
         wait_until(lambda: not routes_in(space), what="the withdrawal")
         assert site.routers[1].command("show", "service-addresses")[0]["route"] == "withdrawn"
     wait_until(lambda: "metric 100 " in routes_in(space), what="the route is back")
+    site.routers[1].command("drain")
+    wait_until(lambda: not routes_in(space), what="the withdrawal for a drain")
 
 
 @pytest.mark.slow

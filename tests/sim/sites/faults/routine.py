@@ -37,6 +37,18 @@ def restart_all(site: VirtualSite) -> None:
         await_ready(site, number)
 
 
+def drain_all(site: VirtualSite) -> None:
+    """Residents with a single router stay, so that router is not restarted."""
+    for number, router in site.routers.items():
+        await_ready(site, number)
+        drained = router.command("drain", wait=site.lab.dice.choice((1, 3)))
+        if drained["result"] == "drained":
+            site.faults.stop(number).undo()
+        else:
+            router.command("undrain")
+    await_ready(site, site.numbers[-1])
+
+
 def replace_all(site: VirtualSite) -> None:
     for number in site.numbers:
         site.faults.replace(number)
@@ -86,5 +98,6 @@ def kinds(scenario: Scenario) -> Iterator[Kind]:
         kind = partial(Kind, seconds=0.0, pairs=False, is_routine=True)
         one_down = partial(kind, damage=Damage(down=(1,)), routers_min=2)
         yield one_down("rolling restart", partial(work, restart_all))
+        yield one_down("rolling drain", partial(work, drain_all))
         yield one_down("rolling replacement", partial(work, replace_all))
         yield kind("a router joins and leaves", partial(work, join_and_leave))
