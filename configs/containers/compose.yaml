@@ -6,6 +6,8 @@ x-router: &router
   image: localhost/posthaste:latest
   command: [/etc/posthaste/router.ini]
   secrets: [keyring, default.secret]
+  # One name for all routers, over which the agents of the project spread.
+  networks: {default: {aliases: [routers]}}
   read_only: true
   cap_drop: [ALL]
   security_opt: [no-new-privileges]

@@ -39,14 +39,6 @@ bool is_in(std::span<const routing::Prefix> networks, const IpAddress& address) 
 }
 
 // On IPv6's address for all, Linux takes IPv4 too.
-link::HostAndPort with_host(link::HostAndPort name) {
-    if (name.host.empty()) {
-        const controlplane::Descriptor trial(::socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0));
-        name.host = trial.is_open() ? "::" : "0.0.0.0";
-    }
-    return name;
-}
-
 IpAddress holder_of(IpAddress address) {
     std::fill(address.bytes.begin() + 8, address.bytes.end(), 0);
     return address;

@@ -19,8 +19,6 @@ using routing::IpAddress;
 // Of a connected socket. None: the connection has already failed.
 [[nodiscard]] std::optional<link::SocketAddress> peer_of(int socket);
 [[nodiscard]] bool is_in(std::span<const routing::Prefix> networks, const IpAddress& address);
-// Replaces an empty host with the address for all.
-[[nodiscard]] link::HostAndPort with_host(link::HostAndPort name);
 // What has a share of the limits: an address of IPv4, or a /64 of IPv6.
 [[nodiscard]] IpAddress holder_of(IpAddress address);
 // Whether it is localhost or an address of loopback.

@@ -10,9 +10,8 @@ namespace {
 
 // Listens on a substitute port. The error has the configured one.
 std::expected<void, std::string> listen_instead(link::Listener& listener,
-                                                const link::HostAndPort& configured,
+                                                const link::HostAndPort& wanted,
                                                 std::uint16_t port) {
-    const link::HostAndPort wanted = with_host(configured);
     const link::HostAndPort trial{wanted.host, port};
     return listener.listen(trial).transform_error([&](std::string text) {
         const std::size_t at = text.find(trial.to_text());

@@ -59,6 +59,7 @@ void declare_endpoints(CLI::App& app, Line& line) {
         "HOST or HOST:PORT of a router's edge port; repeatable, or a comma-separated list. The "
         "gate fails over between all their addresses (default: 127.0.0.1:4747)")
         ->allow_extra_args(false);
+    app.add_flag("--spread", options.spread, "Order the routers by a hash of this host's name");
     CLI::Option* const cert = add("--cert",
                                   options.cert_file,
                                   "FILE",
@@ -130,14 +131,6 @@ void declare_limits(CLI::App& app, Line& line) {
         ->transform(link::as_seconds(0, 1'000'000));
 }
 
-// Unlike for the link, :PORT means all addresses.
-std::expected<link::HostAndPort, std::string> listener_in(const std::string& text) {
-    return link::HostAndPort::from_text(text).transform([&](link::HostAndPort found) {
-        found.host = text.starts_with(':') ? "" : found.host;
-        return found;
-    });
-}
-
 std::expected<link::HostAndPort, std::string> router_in(const std::string& text) {
     if (routing::IpAddress::from_text(text)) {
         return link::HostAndPort{text, 4747};
@@ -197,11 +190,12 @@ std::expected<std::vector<routing::Prefix>, std::string> networks_in(
 std::expected<Options, std::string> complete(Line line) {
     Options& options = line.options;
     const bool is_plain = options.cert_file.empty();
-    const auto listen = listener_in(!line.listen.empty() ? line.listen
-                                    : is_plain           ? "4748"
-                                                         : ":4748");
+    const auto listen = link::HostAndPort::for_listener(!line.listen.empty() ? line.listen
+                                                        : is_plain           ? "4748"
+                                                                             : ":4748",
+                                                        4748);
     const auto routers = routers_in(line.routers);
-    const auto http = listener_in(line.http.empty() ? "0" : line.http);
+    const auto http = link::HostAndPort::for_listener(line.http.empty() ? "0" : line.http, 9748);
     if (!listen || !routers || !http) {
         return std::unexpected(!listen    ? listen.error()
                                : !routers ? routers.error()

@@ -18,6 +18,7 @@ inline constexpr int kWrongUsage = 2;  // the exit status, also for a wrong file
 struct Options {
     link::HostAndPort listen;                // an empty host: all addresses
     std::vector<link::HostAndPort> routers;  // at least one
+    bool spread = false;
     std::optional<link::HostAndPort> http;
     std::vector<routing::Prefix> http_allow_from;
     std::string cert_file;  // empty: no TLS

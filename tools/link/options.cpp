@@ -81,7 +81,9 @@ void declare_agent(CLI::App& app, AgentOptions& agent) {
                    "(default: 127.0.0.1)")
         ->type_name("ADDRESS")
         ->allow_extra_args(false)
+        ->transform([](const std::string& text) { return CLI::detail::trim_copy(text); })
         ->check(kNotEmpty);
+    app.add_flag("--spread", agent.spread, "Order the routers by a hash of this host's name");
     app.add_option("--port", agent.port, "UDP port of the routers (default: 4747)")
         ->type_name("N")
         ->check(CLI::Range(1, 65535).description(""));
@@ -257,8 +259,15 @@ std::optional<std::string> socket_path_in(const std::string& text) {
 }
 
 std::expected<void, std::string> take_address(const std::string& text, Options& options) {
-    const auto address = HostAndPort::from_text(text);
-    if (address || options.verb != Options::Verb::expose) {
+    const bool listens = options.verb != Options::Verb::expose;
+    // The port has no authentication, so opening it to other hosts must be explicit.
+    if (listens && text.starts_with(':') && std::ranges::count(text, ':') == 1) {
+        return std::unexpected("--listen " + text + ": write " + text.substr(1) +
+                               " for this host only, or '*" + text + "' for all addresses");
+    }
+    const auto address =
+        listens ? HostAndPort::for_listener(text, std::nullopt) : HostAndPort::from_text(text);
+    if (address || listens) {
         return address.transform([&](const HostAndPort& found) { options.address = found; });
     }
     if (const std::optional<std::string> path = socket_path_in(text)) {

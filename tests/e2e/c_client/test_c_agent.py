@@ -31,7 +31,7 @@ def agent_at_a_silent_router(library):
     class Options(ctypes.Structure):
         _fields_ = [("id", ctypes.c_ubyte * 16), ("name", ctypes.c_char_p),
                     ("capabilities", ctypes.c_void_p), ("lease", ctypes.c_uint32),
-                    ("port", ctypes.c_uint16), ("mtu", ctypes.c_uint16)]
+                    ("port", ctypes.c_uint16), ("mtu", ctypes.c_uint16), ("spread", ctypes.c_bool)]
 
     with MockRouter() as router:
         port = router.port

@@ -53,7 +53,8 @@ class Table(ctypes.Structure):
 
 class Options(ctypes.Structure):
     _fields_ = [("id", ctypes.c_ubyte * 16), ("name", c_char_p), ("capabilities", c_void_p),
-                ("lease_ms", ctypes.c_uint32), ("port", ctypes.c_uint16), ("mtu", ctypes.c_uint16)]
+                ("lease_ms", ctypes.c_uint32), ("port", ctypes.c_uint16), ("mtu", ctypes.c_uint16),
+                ("spread", ctypes.c_bool)]
 
 
 class Address(ctypes.Structure):

@@ -120,8 +120,16 @@ def test_a_lookup_without_an_answer_stops_neither_start_nor_heartbeats_nor_end(p
         end(bench, scenario)
 
 
-def test_a_name_without_an_address_is_an_error(program, bench):
-    with start(program, bench, "none.test", "no_address") as scenario:
-        scenario.expect("none.test")
+def test_opening_waits_for_a_name_that_resolves_later(program, bench):
+    with start(program, bench, "box.test\n") as scenario:
+        for addresses in "", "", "127.0.0.2":
+            scenario.expect("box.test")
+            scenario.go_on(addresses)
+        register_at(bench, 1)
+
+
+def test_a_malformed_name_is_an_error_at_once(program, bench):
+    with start(program, bench, "none.test/", "no_address") as scenario:
+        scenario.expect("none.test/")
         scenario.go_on()
         scenario.finish()

@@ -6,8 +6,9 @@ import pytest
 
 from e2e.c_client.test_c_names import (  # noqa: F401  (a fixture)
     register_at, routers_on_three_addresses)
-from fields import HEARTBEAT
+from fields import HEARTBEAT, REGISTER
 from frames import Frame
+from lab.timing import HANG_SECONDS
 from testkit.c_programs import MockRouter, Scenario, program_of
 
 
@@ -43,8 +44,14 @@ def test_any_number_of_routers_of_both_families_is_tried(program, bench):
     with start(program, bench, ",".join([*others[:20], others[0], "box.test"])) as scenario:
         scenario.expect("box.test")
         scenario.go_on(" ".join([*others[19:], "::1"]))
-        for index in range(3, 43):
+        for index in range(3, 23):
             bench.refuse(register_at(bench, index), 7)
+        unasked = bench.sockets[23:]
+        while unasked:  # in the order of this host
+            bench.refuse(bench.expect("a register at a further router", lambda frame:
+                                      frame.type == REGISTER and bench.router in unasked,
+                                      HANG_SECONDS), 7)
+            unasked.remove(bench.router)
         bench.acknowledge(register_at(bench, 2))
         bench.heartbeat(Frame(HEARTBEAT))
         bench.tell(b"x")
@@ -60,10 +67,11 @@ def test_a_name_without_an_address_is_left_out(program, bench):
         register_at(bench, 1)
 
 
-def test_without_any_address_the_agent_is_refused(program, bench):
-    with start(program, bench, "none.test", "no_address") as scenario:
-        scenario.expect("none.test")
+def test_without_any_valid_address_the_agent_is_refused(program, bench):
+    with start(program, bench, "none.test/", "no_address") as scenario:
+        scenario.expect("none.test/")
         scenario.go_on()
+        scenario.expect("cannot resolve the router none.test/: Name or service not known")
         scenario.finish()
 
 

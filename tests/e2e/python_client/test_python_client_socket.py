@@ -145,8 +145,8 @@ say(time.monotonic() - start)
 def test_open_raises_the_error_of_the_name_server(hosts: TwoHosts) -> None:
     assert Program(hosts, "a", NAME_SERVER + """
 import socket
-for opening in (posthaste.blocking.Agent("box.test").open,
-                lambda: asyncio.run(posthaste.Agent("box.test").open())):
+for opening in (lambda: posthaste.blocking.Agent("box.test").open(2),
+                lambda: asyncio.run(posthaste.Agent("box.test").open(2))):
     try:
         opening()
     except socket.gaierror as error:

@@ -27,7 +27,8 @@ Header = structure(name=c_char_p, value=c_char_p)
 Context = structure(conversation=c_uint64, traceparent=c_char_p, headers=POINTER(Header),
                     repeat=c_int)
 Options = structure(id=Id, name=c_char_p, capabilities=POINTER(c_char_p),
-                    lease_ms=ctypes.c_uint32, port=ctypes.c_uint16, mtu=ctypes.c_uint16)
+                    lease_ms=ctypes.c_uint32, port=ctypes.c_uint16, mtu=ctypes.c_uint16,
+                    spread=ctypes.c_bool)
 Notify = ctypes.CFUNCTYPE(None, c_void_p, c_int, c_char_p)
 Identity = structure(key_file=c_char_p, secret_file=c_char_p, notify=Notify, context=c_void_p)
 Message = structure(source=Id, to=Id, conversation=c_uint64, number=c_uint64,

@@ -15,7 +15,7 @@ NOT_DRAWN = {
         ph_open ph_open_as ph_open_interruptible ph_open_as_interruptible ph_close ph_leave
         ph_request_stream ph_next_part_within ph_close_stream ph_flush ph_receive ph_fd ph_on_state
         ph_sockets_open ph_sockets_close ph_sockets_core ph_sockets_fd ph_sockets_read
-        ph_sockets_work ph_fail_with ph_options.port""",
+        ph_sockets_work ph_fail_with ph_options.port ph_options.spread""",
     "a shorter form of a function that is drawn": """
         ph_to ph_to_agent ph_core_new ph_core_input ph_core_output ph_core_request
         ph_core_request_traced ph_core_send ph_core_send_traced ph_core_reply

@@ -187,6 +187,7 @@ typedef struct ph_options {
     uint32_t lease_ms; /* registration lease, renewed by heartbeats; 0: the router's default */
     uint16_t port;     /* the routers' UDP port; 0: 4747 */
     uint16_t mtu;      /* the network's MTU, 1280 to 9216; 0: discovered, up to 9000 */
+    bool spread; /* order the list of routers by a hash of the host name, not as it is written */
 } ph_options;
 
 /* How an agent proves who it is. Each member may be NULL. The files must grant no access to "other"
@@ -276,11 +277,11 @@ typedef enum ph_state {
 typedef struct ph_agent ph_agent;
 
 /* Opens an agent and registers it. `routers`: any number of HOST, HOST:PORT or [IPv6]:PORT, with
- * commas; the first that responds is used. All addresses of each name are tried, IPv4 and IPv6, and
- * names are resolved again when the router is lost. `options` may be NULL. NULL: failed; errno is
+ * commas; the first that responds is used. All addresses of each name are tried, IPv4 and IPv6, in
+ * an order that depends on this host's name. `options` may be NULL. NULL: failed; errno is
  * ETIMEDOUT if all routers were silent or busy for 10 s (longer with more than 8 addresses), EACCES
- * if they refused, EADDRINUSE if the id or the only UDP port is in use, EINVAL if no router has an
- * address or an option is invalid.
+ * if they refused, EADDRINUSE if the id or the only UDP port is in use, EINVAL if no name has
+ * resolved in that time (ph_identity.notify names them) or an option is invalid.
  *
  * An item may also be a gate: wss://HOST:PORT/PATH#ca=FILE&cert=FILE&key=FILE, where only the host
  * is needed. `ca` holds the CA certificates that verify the gate; the default is SSL_CERT_FILE, or
@@ -849,7 +850,8 @@ ph_core* ph_core_new_with(const ph_options* options,
 typedef struct ph_sockets ph_sockets;
 
 /* Like ph_open_as(), but it does not wait: the core's event PH_STATE has the result. The state is
- * PH_REFUSED with PH_INVALID if no router has an address. `key` may be NULL; else it is used
+ * PH_REFUSED with PH_INVALID if no item is a valid address. It stays PH_NEW while no name resolves,
+ * and ph_identity.notify gets PH_INVALID once for each name. `key` may be NULL; else it is used
  * instead of the key file, and the agent has its id. NULL: failed, see errno. */
 ph_sockets* ph_sockets_open(const char* routers,
                             const ph_options* options,

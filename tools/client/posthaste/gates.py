@@ -17,7 +17,7 @@ SEPARATOR = ", "  # either character alone may also be part of a query string or
 
 def split_routers(routers: Sequence[str]) -> list[str]:
     items: list[str] = []
-    for text in SEPARATOR.join(routers).split(SEPARATOR):
+    for text in re.sub(r"\s", " ", SEPARATOR.join(routers)).split(SEPARATOR):
         for word in re.finditer("[, ]*([^, ]+)", text):
             last, rest = items[-1] if word.start() else "", text[word.start(1):]
             is_in_query = "?" in last and "#" not in last and not re.match(NEXT_ROUTER, rest)

@@ -113,4 +113,4 @@ def path() -> str:
         faults.append(fault)
     build = "run tools/build_release libposthaste, or " if CHECKOUT != PACKAGE else ""
     raise ImportError(f"the C library libposthaste {VERSION} is missing: {build}install the "
-                      f"package posthaste with pip and a C compiler ({'; '.join(faults)})")
+                      f"package posthaste with pip and GCC 16 ({'; '.join(faults)})")

@@ -86,7 +86,8 @@ Agent::Agent()
       due_([this] { work_.schedule(); }) {}
 
 std::expected<void, std::string> Agent::open(const AgentOptions& options, const ph_key& key) {
-    const ph_options given{.name = options.name.c_str(), .port = options.port};
+    const ph_options given{
+        .name = options.name.c_str(), .port = options.port, .spread = options.spread};
     const ph_identity identity{
         .secret_file = options.secret_file.empty() ? nullptr : options.secret_file.c_str(),
         .notify =
@@ -96,6 +97,9 @@ std::expected<void, std::string> Agent::open(const AgentOptions& options, const 
                     agent.why_incomplete_ = text;
                 } else if (agent.core_ != nullptr && (what == PH_IDENTITY || what == PH_CONFLICT)) {
                     complain(text);  // no event follows
+                } else if (what == PH_INVALID &&
+                           std::string_view(text).starts_with("cannot resolve ")) {
+                    agent.has_missed_names_ = true;
                 } else if (what == PH_GATE_REFUSED || what == PH_NO_ANSWER) {
                     complain(std::string("no connection to ") + text);
                 } else {

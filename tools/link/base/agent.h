@@ -22,6 +22,7 @@ namespace posthaste::link {
 struct AgentOptions {
     std::vector<std::string> routers;
     std::uint16_t port = 0;
+    bool spread = false;
     std::string name;
     std::string key_file;
     std::string secret_file;
@@ -70,6 +71,9 @@ class Agent {
 
     [[nodiscard]] Time registered_at() const { return registered_at_; }
 
+    // No name of a router has resolved, although that may have changed since.
+    [[nodiscard]] bool has_missed_names() const { return has_missed_names_; }
+
     // The router's last reason for a refusal, which is then forgotten. Empty: it gave none.
     [[nodiscard]] std::string take_reason() { return std::exchange(reason_, {}); }
 
@@ -110,6 +114,7 @@ class Agent {
     ph_state state_ = PH_NEW;
     Time registered_at_;
     std::string reason_;
+    bool has_missed_names_ = false;
     std::string why_incomplete_;
 };
 

@@ -26,6 +26,7 @@ static int await_registration(ph_agent* agent) {
                         "not registered in time: %s; the router is full and asked to retry later",
                         ph_error_text(full));
     }
+    const bool awaits_names = transport_awaits_names(&agent->transport);
     notifier_flush(agent);
     pthread_mutex_unlock(&agent->lock);
     if (state >= PH_REFUSED) {
@@ -33,6 +34,9 @@ static int await_registration(ph_agent* agent) {
     }
     if (waited == PH_INTERRUPTED) {
         return EINTR;
+    }
+    if (awaits_names) {
+        return EINVAL;
     }
     if (state == PH_NEW && refusal == PH_CONFLICT) {
         return EADDRINUSE;

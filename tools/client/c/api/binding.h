@@ -34,6 +34,7 @@ struct binding_settings {
     /* The id is random and has never been registered, so no earlier process can have had a message
      * for it. False is always safe. */
     bool has_new_id;
+    bool spread;
     const char* secret; /* the secret itself, in place of the file; may be NULL */
 };
 
@@ -115,6 +116,9 @@ enum binding_verb {
     VERB_REFUSE_NEW,
     /* The result is the number of acknowledged one-way messages that no batch of events has had. */
     VERB_UNREAD,
+    /* The result is the last error of getaddrinfo(), as 32 bits, while no name has resolved; or 0.
+     */
+    VERB_LOOKUP_ERROR,
 };
 
 enum {

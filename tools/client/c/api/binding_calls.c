@@ -168,6 +168,11 @@ static int64_t control(struct connection* connection, const struct arguments* gi
     } else if (given->verb == VERB_OPENING_REFUSAL) {
         const struct registration* const r = &core->registration;
         return r->retry_after.refusal != PH_OK ? r->retry_after.refusal : r->refusal;
+#ifndef __wasm__
+    } else if (given->verb == VERB_LOOKUP_ERROR) {
+        const struct transport* const transport = &connection->transport;
+        return transport_awaits_names(transport) ? (uint32_t)transport->lookup_error : 0;
+#endif
     }
     connection_flush(connection, given->now);
     if (connection->counters.held == 0 && core->events.first != NULL) {

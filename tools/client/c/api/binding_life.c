@@ -98,7 +98,8 @@ void ph_binding_open(const struct binding_settings* settings,
                                 .name = settings->name,
                                 .capabilities = settings->offers,
                                 .lease_ms = settings->lease_ms,
-                                .mtu = settings->mtu};
+                                .mtu = settings->mtu,
+                                .spread = settings->spread};
     const ph_identity identity = {NULL, settings->secret_file, queue_notice, binding};
     binding->failure = text;
     binding->asks_secret_at = settings->renews_secret ? 0 : NEVER;

@@ -7,10 +7,10 @@
 
 #include "protocol/registration/router_list.h"
 
-/* Byte offsets in a router_address, which holds an IPv6 address, a port, a gate number (0 for a
- * plain router; see gates_mark()) and an IPv6 scope id. IPv4 addresses are stored IPv4-mapped, so a
- * router's address has the same bytes whether it came from an IPv4 or an IPv6 socket. */
-enum { ADDRESS_V4_AT = 12, ADDRESS_PORT_AT = 16, ADDRESS_GATE_AT = 18, ADDRESS_SCOPE_AT = 20 };
+/* The host's own bytes in a router_address: a gate number (0 for a plain router; see gates_mark())
+ * and an IPv6 scope id. A router's address has the same bytes whether it came from an IPv4 or an
+ * IPv6 socket. */
+enum { ADDRESS_GATE_AT = ADDRESS_OWN_AT, ADDRESS_SCOPE_AT = 20 };
 
 struct socket_address {
     union {
@@ -22,10 +22,8 @@ struct socket_address {
     socklen_t bytes;
 };
 
-static const uint8_t kMappedPrefix[ADDRESS_V4_AT] = {[10] = 0xff, [11] = 0xff};
-
 static inline int family_of(const struct router_address* address) {
-    return memcmp(address->bytes, kMappedPrefix, sizeof kMappedPrefix) == 0 ? AF_INET : AF_INET6;
+    return router_address_is_ipv4(address) ? AF_INET : AF_INET6;
 }
 
 static inline bool is_loopback(const struct router_address* address) {

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <netdb.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "frames/router_text.h"
 #include "host/credentials.h"
@@ -76,7 +77,7 @@ static uint64_t run_lookups(struct transport* transport, uint64_t now) {
         const struct router_name* const name = &list->names[i];
         struct lookup_user* const user = &transport->lookups[i];
         struct lookup_result found = {.error = EAI_MEMORY};
-        if (name->wanted && lookup_begin(user, name, list->state == ROUTERS_READY)) {
+        if (name->wanted && lookup_begin(user, name, name->lookup_at != 0)) {
             router_list_lookup_begun(list, i, now);
         }
         if (name->wanted || (name->running && lookup_take(user, &found))) {
@@ -101,6 +102,24 @@ static void tell_left_out(const struct transport* transport) {
                             list->names[i].running ? "the name server has not answered yet"
                                                    : gai_strerror(transport->lookups[i].error));
         }
+    }
+}
+
+/* Names the hosts when all have failed to resolve for the first time. */
+static void tell_unresolved(struct transport* transport) {
+    const struct router_list* const list = &transport->routers;
+    bool have_all_failed = list->entry_count == 0 && !transport->has_told_unresolved;
+    for (unsigned i = 0; have_all_failed && i < list->name_count; ++i) {
+        have_all_failed = transport->lookups[i].error != 0;
+    }
+    for (unsigned i = 0; have_all_failed && i < list->name_count; ++i) {
+        char label[ROUTER_LABEL_BYTES];
+        transport->has_told_unresolved = true;
+        identity_notify(&transport->core->identity,
+                        PH_INVALID,
+                        "cannot resolve the router %s: %s",
+                        router_label(list->names[i].host, label),
+                        gai_strerror(transport->lookups[i].error));
     }
 }
 
@@ -249,9 +268,11 @@ bool transport_open(struct transport* transport,
                                     .moves = ~0U,
                                     .ipv6_bytes = core->deliveries.datagram_bytes,
                                     .empty_at = now};
+    char host_name[256] = "";
+    gethostname(host_name, sizeof host_name - 1);
     process_buffers_hold();
     if ((with_poller && !poller_open(&transport->poller)) ||
-        !router_list_open(&transport->routers, routers, port, now) ||
+        !router_list_open(&transport->routers, core, routers, port, host_name, now) ||
         !gates_open(&transport->gates, &transport->routers, core) || !open_sockets(transport) ||
         !watch_sockets(transport) || !read_names(transport)) {
         const int error = errno;
@@ -335,6 +356,7 @@ void transport_close_with_core(struct transport* transport) {
  * call again. */
 static uint64_t start(struct transport* transport, uint64_t now) {
     const uint64_t poll_at = transport->lookups != NULL ? run_lookups(transport, now) : NEVER;
+    tell_unresolved(transport);
     const uint64_t start_at = router_list_start(&transport->routers, transport->core, now);
     if (transport->routers.state == ROUTERS_READY && !transport->has_poller) {
         tell_left_out(transport);

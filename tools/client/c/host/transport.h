@@ -45,6 +45,7 @@ struct transport {
     struct gates* gates;         /* NULL if the router list has no gate URL */
     struct lookup_user* lookups; /* one per router name; NULL if no name needs DNS */
     int lookup_error;            /* getaddrinfo() error of the last name that failed to resolve */
+    bool has_told_unresolved;
     struct channel channel[2];
     unsigned joined;         /* index of the channel that carries messages */
     bool moving;             /* changing routers: the other channel carries the register frames */
@@ -72,7 +73,7 @@ struct transport {
 };
 
 /* `routers` is the router list as in ph_open(), and `port` the default port. Without a poller or
- * gates there is one unconnected socket and no other descriptor. If no router name resolves,
+ * gates there is one unconnected socket and no other descriptor. If no item is a valid address,
  * transport_work() later queues the event PH_REFUSED with the error PH_INVALID. On failure, closes
  * the transport, sets errno and returns false. */
 bool transport_open(struct transport* transport,
@@ -106,6 +107,11 @@ uint64_t transport_work(struct transport* transport, uint64_t now);
 static inline int transport_fd(const struct transport* transport) {
     return transport->gates != NULL && SYSTEM_LINUX ? transport->gates->set
                                                     : transport->channel[transport->joined].fd;
+}
+
+/* Whether all names have failed to resolve so far. They are still being retried. */
+static inline bool transport_awaits_names(const struct transport* transport) {
+    return transport->has_told_unresolved && transport->routers.state == ROUTERS_PENDING;
 }
 
 static inline uint64_t transport_read(struct transport* transport) {

@@ -21,7 +21,7 @@ function split(list: string): string[] {
 
 export function addressesOf(given: Addresses): string[] {
   return [given].flat().flatMap((address) => {
-    if (typeof address === "string") return address.split(", ").flatMap(split);
+    if (typeof address === "string") return address.replace(/\s/g, " ").split(", ").flatMap(split);
     // `instanceof URL` would reject a URL from another frame or a polyfill.
     if (/^wss?:\/\//.test(address?.href)) return address.href;
     throw new TypeError("an address must be a string, or a URL with the scheme wss: or ws:");
@@ -59,4 +59,12 @@ export function withQuery(url: URL, query: Query): string {
   result.search = [url.search, added].filter(Boolean).join("&");
   result.hash = "";
   return result.href;
+}
+
+/** The eight groups of an IPv6 address, or of the IPv4-mapped form of an IPv4 address. */
+export function groupsOf(address: string): number[] {
+  const ipv6 = address.includes(":") ? address.replace(/%.*/, "") : `::ffff:${address}`;
+  const [head = [], tail = []] = new URL(`ws://[${ipv6}]`).hostname.slice(1, -1).split("::")
+    .map((part) => part.split(":").filter(Boolean).map((group) => parseInt(group, 16)));
+  return [...head, ...Array<number>(8 - head.length - tail.length).fill(0), ...tail];
 }

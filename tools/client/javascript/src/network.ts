@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The sockets of an agent. wasm/network.c says when to open them, and what to send by which.
-import { labelOf, urlOf, withoutCredentials, withQuery } from "./addresses.js";
+import { groupsOf, labelOf, urlOf, withoutCredentials, withQuery } from "./addresses.js";
 import { cText, type Core } from "./core.js";
 import { textOf } from "./errors.js";
 import { Failure, type Dial, type Platform, type Socket } from "./platform.js";
@@ -13,6 +13,8 @@ const enum Redial { Connect = 1, Ping, GiveUp, Close }
 const QUEUED_MAX = 1 << 20;
 /** The default lease. A router that has missed a move would take a closed port for an end. */
 const HOLD_PORT_MS = 30_000;
+/** The size of struct router_address, and the most addresses of one name. */
+const ADDRESS_BYTES = 24, ADDRESSES_MAX = 64;
 /** With any other WebSocket status, the agent's streams would not last for its lease. */
 const CLOSE_RECONNECTING = 4000;
 
@@ -60,7 +62,7 @@ export class Network {
       }
       return undefined;
     }));
-    return routers.map((router, place) => this.#gates[place] ? "gate" : router).join();
+    return routers.map((router, place) => this.#gates[place]?.url.host ?? router).join();
   }
 
   imports(): WebAssembly.ModuleImports {
@@ -91,17 +93,23 @@ export class Network {
   // --- UDP ---
 
   async #lookUp(name: number, host: string, port: number): Promise<void> {
-    let endpoints: number[] = [];
+    let addresses = this.#gates[name] ? ["::"] : [];
     try {
-      const addresses = await (this.#gates[name] ? undefined : this.#platform.udp?.lookUp(host));
-      endpoints = addresses?.map((address) => this.#endpointOf(`${address} ${port}`)) ?? [name];
+      if (!this.#gates[name]) addresses = await this.#platform.udp?.lookUp(host) ?? [];
       this.lookupErrors.delete(name);
     } catch (error) {
       this.lookupErrors.set(name, `${host} has no address: ${textOf(error)}`);
     }
+    await Promise.resolve(); // the core may be running now
     if (this.#closed) return;
-    const list = new Uint8Array(Uint32Array.from(endpoints).buffer);
-    this.core.exports.found(name, this.core.pass(list), endpoints.length);
+    const count = Math.min(addresses.length, ADDRESSES_MAX);
+    const list = new DataView(new ArrayBuffer(count * ADDRESS_BYTES));
+    addresses.slice(0, count).forEach((address, index) => {
+      const endpoint = this.#gates[name] ? name : this.#endpointOf(`${address} ${port}`);
+      [...groupsOf(address), port, endpoint >> 16, endpoint].forEach((word, at) =>
+        list.setUint16(index * ADDRESS_BYTES + 2 * at, word));
+    });
+    this.core.exports.found(name, this.core.pass(new Uint8Array(list.buffer)), count);
     this.changed();
   }
 

@@ -60,6 +60,8 @@ export interface Platform {
   decompress(base64: string): Promise<BufferSource>;
   cryptography: Cryptography;
   udp?: Udp;
+  /** Decides the order of routers. */
+  hostName(): string;
   /** Calls a handler in a copy of the async context in which the agent was opened. */
   inContext?: <T>(handler: () => T) => T;
   tracing?: Tracing;

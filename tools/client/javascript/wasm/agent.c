@@ -24,6 +24,8 @@ EXPORT(open)
 
 const ph_id* agent_open(const char* routers,
                         uint16_t port,
+                        bool spread,
+                        const char* host_name,
                         const char* id,
                         const char* name,
                         const char* const* offers,
@@ -34,7 +36,8 @@ const ph_id* agent_open(const char* routers,
                         uint16_t mtu,
                         size_t handlers_max,
                         double queue_timeout_ms) {
-    ph_options options = {.name = name, .capabilities = offers, .lease_ms = lease_ms, .mtu = mtu};
+    ph_options options = {
+        .name = name, .capabilities = offers, .lease_ms = lease_ms, .mtu = mtu, .spread = spread};
     ph_host host = {
         .crypto = {host_random, host_sha256, host_hmac, host_sign, host_x25519, host_siphash, NULL},
         .notify = host_notify};
@@ -58,7 +61,7 @@ const ph_id* agent_open(const char* routers,
     the_agent.connection.core = core;
     core->registration.reachability.suspended_us = suspended_us;
     the_agent.make_bytes = host_result;
-    return network_open(routers, port) ? &core->id : NULL;
+    return network_open(routers, port, host_name) ? &core->id : NULL;
 }
 
 EXPORT(binding) struct binding* agent_binding(void) {

@@ -7,4 +7,4 @@
 extern struct binding the_agent;
 
 /* `list` is that of ph_open(), with any word in the place of each gate. False: no memory. */
-bool network_open(const char* list, uint16_t port);
+bool network_open(const char* list, uint16_t port, const char* host_name);

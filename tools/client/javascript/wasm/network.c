@@ -16,7 +16,6 @@ enum {
     GATE_MESSAGE_MAX = 128 << 10,
     JUMBO_BYTES = 9000 - 48, /* without the IPv6 and UDP headers */
     DATAGRAM_OVERHEAD = 852, /* that Linux counts in a socket's buffer */
-    ADDRESSES_MAX = 64,      /* of one name */
 };
 
 /* network_found() follows. */
@@ -46,7 +45,7 @@ static struct connection* const kConnection = &the_agent.connection;
 static struct router_list* const kRouters = &the_agent.connection.transport.routers;
 
 static unsigned endpoint_of(unsigned router) {
-    return read32(router_list_address(kRouters, router)->bytes);
+    return read32(router_list_address(kRouters, router)->bytes + ADDRESS_OWN_AT);
 }
 
 /* UINT_MAX: the endpoint is not in the core's list. */
@@ -204,12 +203,12 @@ void connection_close(struct connection* connection) {
     connection->due_at = NEVER;
 }
 
-bool network_open(const char* list, uint16_t port) {
+bool network_open(const char* list, uint16_t port, const char* host_name) {
     ph_core* const core = kConnection->core;
     core->out.offers_sharing = true;
     core->out.drain = send_output;
     core->out.context = core;
-    return router_list_open(kRouters, list, port, now_us()) &&
+    return router_list_open(kRouters, core, list, port, host_name, now_us()) &&
            (network.gates = calloc(kRouters->name_count + 1, sizeof *network.gates)) != NULL;
 }
 
@@ -220,12 +219,10 @@ EXPORT(dueAt) double network_due_at(void) {
     return kConnection->due_at == NEVER ? INFINITY : (double)kConnection->due_at / 1000 - 1000;
 }
 
-EXPORT(found) void network_found(unsigned name, const uint32_t* endpoints, unsigned count) {
-    struct router_address found[ADDRESSES_MAX] = {0};
-    count = (unsigned)min_u64(count, ADDRESSES_MAX);
-    for (unsigned i = 0; i < count; ++i) {
-        write32(found[i].bytes, endpoints[i]);
-    }
+/* The host's own bytes of each address are its endpoint. */
+EXPORT(found)
+
+void network_found(unsigned name, const struct router_address* found, unsigned count) {
     send_output(kConnection->core);
     router_list_update(kRouters, kConnection->core, name, found, count);
 }
