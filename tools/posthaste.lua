@@ -3,11 +3,13 @@
 --
 --   tshark -X lua_script:tools/posthaste.lua -r capture.pcap -Y posthaste
 --
--- Takes UDP port 4747; another port with "Decode As", or -d udp.port==N,posthaste.
+-- Recognizes frames on any UDP port. If Wireshark gives that port to another protocol, use
+-- "Decode As", or -d udp.port==N,posthaste.
 
 local posthaste = Proto("posthaste", "Posthaste")
 
 local kMagic = 0x5048
+local kVersion = 1
 local kHeaderBytesMin = 64
 local kPort = 4747
 local kNamespace = "971377dbe540595a95652be427ee1e9c"  -- of the ids of capabilities
@@ -537,7 +539,7 @@ local function add_frames(buffer, packet, root)
     return table.concat(summaries, "; ")
 end
 
-function posthaste.dissector(buffer, packet, root)
+local function dissect(buffer, packet, root)
     if not begins_frame(buffer, 0) then
         return 0
     end
@@ -548,4 +550,11 @@ function posthaste.dissector(buffer, packet, root)
     return buffer:len()
 end
 
+posthaste.dissector = dissect
 DissectorTable.get("udp.port"):add(kPort, posthaste)
+
+-- Two bytes of magic alone would claim one datagram in 65,536 of other protocols.
+posthaste:register_heuristic("udp", function(buffer, packet, root)
+    return begins_frame(buffer, 0) and buffer(2, 1):bitfield(0, 4) == kVersion and
+        types[buffer(3, 1):uint()] ~= nil and dissect(buffer, packet, root) > 0
+end)

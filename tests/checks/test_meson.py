@@ -78,5 +78,7 @@ def test_the_library_and_the_link_are_built_and_installed_without_dpdk(tmp_path)
     output_of("meson", "install", "-C", build)
     assert {path.name for path in prefix.rglob("*") if not path.is_dir()} == CLIENT | LINKS
     assert not re.search(r"/rte_\w+\.h|/hs\.h", output_of("ninja", "-C", build, "-t", "deps"))
-    assert VERSION in output_of(prefix / "bin/posthaste-link", "--version",
+    # Without its cache, the loader knows only the system's C++ library.
+    assert VERSION in output_of("/lib64/ld-linux-x86-64.so.2", "--inhibit-cache",
+                                prefix / "bin/posthaste-link", "--version",
                                 LD_LIBRARY_PATH=str(prefix / "lib"))

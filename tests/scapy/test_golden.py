@@ -9,7 +9,7 @@ import pytest
 from scapy.layers.inet import IP, UDP
 from scapy.layers.inet6 import IPv6
 from scapy.layers.l2 import Ether
-from scapy.utils import wrpcap
+from scapy.utils import rdpcap, wrpcap
 
 import make_golden
 import posthaste_layer as layer
@@ -230,3 +230,13 @@ def test_the_dissector_has_a_name_for_every_tlv_in_the_sources():
     used = {*re.findall(r"\w = (\d+),", router[0]), *re.findall(r"\bTLV_\w+ = (\d+)", client)}
     named = re.search(r"local tlv_types = {.*?}", DISSECTOR.read_text(), re.S)
     assert len(used) > 40 and used <= set(re.findall(r"\[(\d+)]", named[0]))
+
+
+@pytest.mark.slow
+def test_the_dissector_recognizes_frames_on_any_udp_port(tmp_path):
+    frame = bytes(rdpcap(str(GOLDEN / "valid.pcap"))[0][UDP].payload)
+    wrpcap(str(tmp_path / "other.pcap"), [
+        Ether(dst="02:00:00:00:00:01") / IP() / UDP(sport=40_001, dport=4748) / payload
+        for payload in (frame, frame[:2] + bytes(len(frame)))])
+    assert read_fields((tmp_path / "other.pcap").read_bytes(), ["posthaste.version"],
+                       dissector=DISSECTOR) == [["1"], [""]]

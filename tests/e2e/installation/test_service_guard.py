@@ -121,6 +121,13 @@ def test_one_refused_nic_keeps_all_with_the_kernel(server, cause):
     assert refusal.partition("; ")[2], "the fix"
 
 
+def test_a_nic_whose_driver_is_still_probing_is_awaited(server):
+    server.get_lease()
+    interface = server.card(SPARE) / "net/eno3"
+    interface.rmdir()
+    assert server.prepare(PORT, SPARE, meanwhile=interface.mkdir)[:2] == ([PORT, SPARE], "")
+
+
 def test_the_management_nic_is_recognized_although_it_was_still_down(server):
     bound, refusal, pauses = server.prepare(MANAGEMENT, meanwhile=server.get_lease)
     assert (bound, pauses) == ([], 1) and "eno1 has the default route" in refusal

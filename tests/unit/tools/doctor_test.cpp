@@ -129,7 +129,7 @@ class doctor : public testing::Test {
 
     // What the service learns about the first of its NICs, as "USE: CAUSE".
     std::string verdict(const Words& ports = {kFirst}) {
-        constexpr std::array kUses = {"free", "unsettled", "expected", "certain"};
+        constexpr std::array kUses = {"free", "unsettled", "expected", "hidden", "certain"};
         const Machine machine = read_machine(root.path(), interfaces, ports);
         const NicVerdict found = NicGuard(machine, ports).check_for_binding(ports.front());
         EXPECT_EQ(found.fix.empty(), !found.is_refused());
@@ -227,7 +227,7 @@ TEST_F(doctor, the_service_binds_an_iommu_group_only_if_all_its_nics_are_ports) 
 
 TEST_F(doctor, a_nic_without_an_interface_is_elsewhere_unless_no_driver_would_create_one) {
     card(kFirst, kX520, "ixgbe");
-    EXPECT_EQ(verdict(), "certain: its interface is in another network namespace");
+    EXPECT_EQ(verdict(), "hidden: its interface is in another network namespace");
     bind(kFirst, "pci-stub");
     EXPECT_EQ(verdict(), "free");
     bind(kFirst, "virtio-pci");

@@ -156,9 +156,10 @@ std::string findings_json(const Findings& findings, const Needs& needs) {
                       {"findings", rows}});
 }
 
-// JSON: {nics: [{address, use: "free"|"unsettled"|"expected"|"certain", text}]}
+// JSON: {nics: [{address, use: "free"|"unsettled"|"expected"|"hidden"|"certain", text}]}
 Result check_nics(const Words& addresses, bool as_json) {
-    constexpr std::array<const char*, 4> kUseNames = {"free", "unsettled", "expected", "certain"};
+    constexpr std::array<const char*, 5> kUseNames = {
+        "free", "unsettled", "expected", "hidden", "certain"};
     const Machine machine = read_machine("/", read_interfaces(), addresses);
     const NicGuard guard(machine, addresses);
     Findings findings;

@@ -22,7 +22,7 @@ NicVerdict expected_because(const std::string& cause) {
 }
 
 NicVerdict in_another_namespace(const std::string& subject) {
-    return {Use::certain,
+    return {Use::hidden,
             subject + " is in another network namespace",
             "give the port another NIC, or move the interface out of that namespace"};
 }

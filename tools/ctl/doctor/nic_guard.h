@@ -17,6 +17,7 @@ struct NicVerdict {
         free,
         unsettled,  // nothing claims the NIC yet, but the machine's network is still starting
         expected,   // the kernel is probably about to configure it
+        hidden,     // its interface is in another namespace, unless its driver is still probing
         certain,
     };
 
