@@ -11,15 +11,20 @@ namespace posthaste::controlplane {
 std::optional<StreamingReply::Answer> DrainReply::next() {
     const std::uint64_t now_ms = parts_.clock.now_ms();
     const Maintenance::Stage stage = parts_.maintenance.stage(now_ms);
-    if (stage == Maintenance::Stage::serving) {
-        return Answer{has_begun_ ? refuse(code::conflict, "undrain has ended the drain")
-                                 : refuse(code::refused,
-                                          "no other router is ready to take the agents, so this "
-                                          "one keeps serving; see cluster check")};
+    if (stage == Maintenance::Stage::asking) {
+        return std::nullopt;
     }
-    has_begun_ = stage == Maintenance::Stage::drained;
+    if (stage == Maintenance::Stage::serving && has_begun_) {
+        return Answer{refuse(code::conflict, "undrain has ended the drain")};
+    }
+    if (!parts_.maintenance.sends_agents_away(now_ms)) {
+        return Answer{refuse(code::refused,
+                             "no other router is ready to take the agents, so this one keeps "
+                             "serving; see cluster check")};
+    }
+    has_begun_ = true;
     const auto& agents = parts_.rib.agents();
-    if (!has_begun_ || (!agents.empty() && now_ms < until_ms_)) {
+    if (!agents.empty() && now_ms < until_ms_) {
         return std::nullopt;
     }
     Json stayed = Json::array();

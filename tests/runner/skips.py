@@ -15,6 +15,7 @@ ACCEPTED_IN_CI = (
     r"(this kernel|its last step needs a kernel)\b.*",
     r"(actionlint|go|rustc) is not installed",
     r"the (MCP|OpenTelemetry) SDK for Python needs micromamba",
+    r"the newest Python needs micromamba",
     r"a sanitizer brings its own malloc",  # it runs in build-test
     # Not other Meson options: a change of their defaults must not disable this check unnoticed.
     r"the recorded instruction counts need ((g\+\+|DPDK) \S+|a build without extra compiler flags)",

@@ -284,6 +284,11 @@ void LiveRouter::turn() {
     router_->cycle(now_ms);
     if (peer_ != nullptr) {
         static_cast<void>(peer_->turn(now_ms));
+        for (const auto& [router, question] : peer_->take_direct('S')) {
+            if (question == "SA?") {  // whether it takes agents
+                peer_->membership().send_direct(router, "SAy");
+            }
+        }
     }
     if (changes_ > 0) {
         for (Cluster* const cluster :

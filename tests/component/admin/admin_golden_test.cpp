@@ -126,6 +126,8 @@ constexpr const char* kInCluster[] = {
     "cluster keys remove AgICAgICAgICAgICAgICAg==",
     "cluster keys use bGxsbGxsbGxsbGxsbGxsbA==",
     "cluster join 10.9.0.7",
+    "drain --wait 1",
+    "undrain",
     "handover",
     "cluster leave",
     "cluster force-leave west-2 --prune",

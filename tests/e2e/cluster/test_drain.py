@@ -111,6 +111,7 @@ def test_the_last_ready_router_keeps_serving(lab):
     assert site.routers[2].http("/readyz")[0] == 200
     assert site.routers[2].stop() == 0
     wait_until(lambda: "drain_suspended" in site.routers[1].findings(), what="the suspension")
+    assert "no other router is ready" in ctl(site, 1, "drain").stderr
     assert site.routers_of(site.caller(1).id) == [1]
 
 

@@ -168,6 +168,7 @@ def test_only_a_listener_that_names_another_address_is_open_to_others(laptop):
     ("expose a/b --allow-anyone -- no-such-program", 1, "give its full path"),
     ("expose a/b --allow missing.txt 3003", 1, "missing.txt: No such file"),
     ("connect a/b --secret-file missing.txt", 1, "missing.txt"),
+    ("connect a/b --listen :3003", 2, "write 3003 for this host only"),
     ("connect a//B!", 2, "is not a valid capability name"),
     ("connect a/b --trust=", 2, "--trust"),
     ("expose a/b --allow-anyone /bin/cat", 2, "a command comes after --"),

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include <gtest/gtest.h>
 
+#include <cstdint>
+#include <optional>
 #include <string>
 
 #include "controlplane/files/descriptor.h"
@@ -22,6 +24,22 @@ SocketAddress resolved(const std::string& text) {
 TEST(LinkAddress, without_a_host_it_is_loopback) {
     EXPECT_EQ(parsed("3003"), "127.0.0.1:3003");
     EXPECT_EQ(parsed(":3003"), "127.0.0.1:3003");
+}
+
+TEST(LinkAddress, a_listener_has_the_syntax_of_the_router) {
+    const auto listened = [](const char* text, std::optional<std::uint16_t> usual_port = 4748) {
+        const auto address = HostAndPort::for_listener(text, usual_port);
+        return address ? address->to_text() : "error";
+    };
+    EXPECT_EQ(listened("3003"), "127.0.0.1:3003");
+    EXPECT_EQ(listened("localhost"), "localhost:4748");
+    EXPECT_EQ(listened("::1"), "[::1]:4748");
+    EXPECT_EQ(listened("[::1]:0"), "[::1]:0");
+    EXPECT_EQ(listened("*:3003"), listened(":3003"));
+    EXPECT_TRUE(listened(":3003") == "[::]:3003" || listened(":3003") == "0.0.0.0:3003");
+    EXPECT_EQ(listened("localhost", std::nullopt), "error");
+    EXPECT_EQ(listened("wss://localhost:1"), "error");
+    EXPECT_EQ(listened("[]:1"), "error");
 }
 
 TEST(LinkAddress, hosts_stay_as_written) {
