@@ -28,10 +28,10 @@ Texts texts(std::string_view line) {
 }
 
 TEST(completion, the_first_word_is_one_of_the_commands) {
-    EXPECT_EQ(texts(""),
-              (Texts{"agent",    "backup", "capture", "check",  "clear", "cluster", "events",
-                     "handover", "help",   "lookup",  "policy", "rekey", "reload",  "route",
-                     "router",   "show",   "tenant",  "top",    "trace", "tree"}));
+    EXPECT_EQ(texts(""), (Texts{"agent", "backup", "capture",  "check",  "clear",  "cluster",
+                                "drain", "events", "handover", "help",   "lookup", "policy",
+                                "rekey", "reload", "route",    "router", "show",   "tenant",
+                                "top",   "trace",  "tree",     "undrain"}));
     EXPECT_EQ(texts("sh"), (Texts{"show"}));
     EXPECT_EQ(texts("  r"), (Texts{"rekey", "reload", "route", "router"}));
     EXPECT_EQ(texts("x"), Texts{});

@@ -40,9 +40,9 @@ TEST(command_tree, a_wrong_word_is_named_with_what_was_meant_and_what_is_allowed
     EXPECT_EQ(
         refusal({"shwo", "ports"}),
         "usage: no command 'shwo'; did you mean 'show'?; allowed: agent, backup, capture, check, "
-        "clear, cluster, events, "
+        "clear, cluster, drain, events, "
         "handover, help, lookup, policy, rekey, reload, route, router, show, tenant, top, "
-        "trace, tree");
+        "trace, tree, undrain");
     EXPECT_EQ(refusal({"agent", "reomve", kUuid}),
               "usage: no command 'reomve' after 'agent'; did you mean 'remove'?; allowed: add, "
               "drain, owner, release, remove, undrain");

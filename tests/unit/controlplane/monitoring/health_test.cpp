@@ -22,7 +22,7 @@ Json snapshot_with(const char* pointer, const Json& value) {
         "routers": [{"router": "east", "address": "10.0.0.2", "port": "fabric", "udp_port": 4747,
                      "port_up": true, "out": false, "withdrawn": false, "reached": true,
                      "detour": null, "path_down": false, "answer_due": false}],
-        "cluster": {"members": {"failed": 0}, "alone": false, "leaving": false,
+        "cluster": {"members": {"failed": 0, "left": 0}, "alone": false, "leaving": false,
                     "refused_routers": [], "without_session": []},
         "peers": {"other_tenants": [], "other_secrets": [], "rival_masters": []},
         "tables": [{"table": "routes", "used": 0, "capacity": 100}],
