@@ -60,6 +60,10 @@ class Machines:
             assert "mbufs out 0" in machine.run("systemctl stop posthaste")
 
 
+def has_the_provider(machine):
+    return "1 of 1" in machine.run("posthastectl show agents")
+
+
 @pytest.mark.smoke
 @pytest.mark.timed  # failover with the default timers, within the default request timeout
 def test_the_site_admits_only_its_tenants_and_survives_a_machine(lab):
@@ -72,8 +76,9 @@ def test_the_site_admits_only_its_tenants_and_survives_a_machine(lab):
                              status=1)
     assert "unauthorised" in refused and "registered" not in refused
     site.first.run("posthastectl policy explain billing shop", status=1)
-    site.first.run("kill -KILL $service")
-    wait_until(lambda: "1 of 1" in site.all[1].run("posthastectl show agents"),
+    (home,) = filter(has_the_provider, site.all)  # chosen by --spread
+    home.run("kill -KILL $service")
+    wait_until(lambda: any(has_the_provider(other) for other in site.all if other is not home),
                what="the provider's move", pause=0.1)
     assert site.serves()
 
